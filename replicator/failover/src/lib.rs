@@ -46,6 +46,8 @@ pub mod outdated_values;
 pub mod stretches;
 // What becomes of the records that only that source has.
 pub mod settlement;
+// Time limits and pauses for large flows.
+pub mod scale;
 // Where the reverse flow begins in a partition.
 pub mod reverse_start;
 // Where the target was opened.

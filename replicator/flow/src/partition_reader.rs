@@ -1,5 +1,8 @@
 //! One partition of any topic, read batch by batch beside the copy tasks: internal topics, and what must be looked up.
 
+// The first questions of many readers, asked together.
+mod read_ahead;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,7 +18,11 @@ use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use tracing::warn;
 
+pub use read_ahead::ReadAhead;
+
 const FETCH_BYTES: i32 = 4 << 20;
+/// From this version on, a fetch names topics by their ids.
+const TOPIC_ID_VERSION: i16 = 13;
 const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 
 /// Why a partition can't be read.
@@ -51,6 +58,7 @@ pub struct PartitionReader {
     rules: Arc<RecordRules>,
     /// Offsets that [`Self::read`] need not fetch.
     skipped: Range<i64>,
+    ahead: Option<ReadAhead>,
 }
 
 /// Who leads it.
@@ -87,12 +95,18 @@ impl PartitionReader {
             wanted: None,
             rules: Arc::default(),
             skipped: 0..0,
+            ahead: None,
         }
     }
 
     /// Reads committed records only: it ends where the first open transaction begins.
     pub fn committed(self) -> Self {
         Self { isolation: IsolationLevel::ReadCommitted, ..self }
+    }
+
+    /// Takes from `ahead`, which must belong to the same cluster, the answers that it has for this partition.
+    pub fn using(self, ahead: &ReadAhead) -> Self {
+        Self { ahead: Some(ahead.clone()), ..self }
     }
 
     /// Leaves out what these producers wrote.
@@ -130,6 +144,9 @@ impl PartitionReader {
 
     /// `None` where the topic is not there.
     pub async fn leader(&self) -> Result<Option<Leader>, PartitionError> {
+        if let Some(leader) = self.ahead.as_ref().and_then(|ahead| ahead.leader(self)) {
+            return Ok(Some(leader));
+        }
         Ok(self.led().await?.remove(&self.partition).flatten())
     }
 
@@ -174,6 +191,9 @@ impl PartitionReader {
     }
 
     async fn offset_by(&self, at: ListOffsetsAt, isolation: IsolationLevel) -> Result<i64, PartitionError> {
+        if let Some(offset) = self.ahead.as_ref().and_then(|ahead| ahead.take_offset(self, at, isolation)) {
+            return Ok(offset);
+        }
         let partition = [(self.topic.clone(), self.partition)];
         let answers = self.cluster.list_offsets(&partition, at, isolation).await;
         match answers.map_err(|source| self.client(source))?.into_iter().next() {
@@ -291,12 +311,16 @@ impl PartitionReader {
         offset: i64,
         max_bytes: i32,
     ) -> Result<PartitionData, PartitionError> {
+        if let Some(data) = self.ahead.as_ref().and_then(|ahead| ahead.take_fetched(self, offset, max_bytes))
+        {
+            return Ok(data);
+        }
         let connection = self.cluster.connection_to(leader.id).await.map_err(|source| self.client(source))?;
         let (topic, partition) = (&self.topic, self.partition);
         let unsupported = |source| PartitionError::Unsupported { topic: topic.clone(), partition, source };
         let highest = connection.version_of::<FetchRequest>().map_err(unsupported)?;
-        let by_id = highest >= 13 && leader.topic_id != Uuid::ZERO;
-        let version = if by_id { highest } else { highest.min(12) };
+        let by_id = highest >= TOPIC_ID_VERSION && leader.topic_id != Uuid::ZERO;
+        let version = if by_id { highest } else { highest.min(TOPIC_ID_VERSION - 1) };
         let asked = FetchPartition {
             partition,
             fetch_offset: offset,

@@ -7,6 +7,8 @@ use strait_replicator_core::acl_plan::{
 };
 use strait_replicator_core::selection::TopicFilter;
 
+use super::by_pattern::ByPattern;
+
 /// The prefix of the transactional ids that flows use. They differ between the clusters and do not move.
 const OWN_TRANSACTIONAL_IDS: &str = "strait-";
 
@@ -47,12 +49,18 @@ pub struct ClusterAcls {
 }
 
 impl ClusterAcls {
-    /// Whether this ACL may be the first of a group, or of one of Strait's transactional ids. At a cluster that is open by default, it
-    /// then ends Strait's access.
-    pub fn may_lock_out(&self, new: &ApplicationAcl) -> bool {
-        let used = new.used_by_strait();
-        used.overlaps(&new.pattern)
-            && !self.of_applications.iter().any(|acl| acl.kind == new.kind && acl.pattern.covers(&used))
+    /// Tests whether a new ACL may be the first of a group, or of one of Strait's transactional ids. At a cluster that is open by
+    /// default, it then ends Strait's access.
+    pub fn lock_out_matcher(&self) -> impl Fn(&ApplicationAcl) -> bool {
+        let present = ByPattern::new(&self.of_applications, |acl| &acl.pattern);
+        move |new| {
+            let used = new.used_by_strait();
+            used.overlaps(&new.pattern) && !present.covering(&used).any(|acl| acl.kind == new.kind)
+        }
+    }
+
+    fn denials(&self) -> Vec<&ApplicationAcl> {
+        self.of_applications.iter().filter(|acl| acl.permission == Permission::Deny).collect()
     }
 }
 
@@ -131,26 +139,25 @@ pub struct Applications<'a> {
 impl Applications<'_> {
     /// The permissions for groups and transactional ids that these applications would lose by moving to the target.
     pub fn missing_acls(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<MissingAcl> {
-        let mut by_principal: BTreeMap<&str, Vec<&ApplicationAcl>> = BTreeMap::new();
-        for acl in &target.of_applications {
-            by_principal.entry(&acl.principal).or_default().push(acl);
+        let mut denials: BTreeMap<&str, Vec<&ApplicationAcl>> = BTreeMap::new();
+        for acl in target.denials().into_iter().filter(|acl| !source.of_applications.contains(*acl)) {
+            denials.entry(&acl.principal).or_default().push(acl);
         }
+        let by_pattern = ByPattern::new(&target.of_applications, |acl| &acl.pattern);
         let missing = self.needed(source).filter_map(|needed| {
-            let operation = needed.kind.operation();
-            let of_principal =
-                [needed.principal.as_str(), EVERYBODY].map(|principal| by_principal.get(principal));
-            let mut applying = of_principal.into_iter().flatten().flatten().filter(|acl| {
+            let principals = [needed.principal.as_str(), EVERYBODY];
+            let applies = |acl: &ApplicationAcl| {
                 acl.kind == needed.kind
-                    && acl.operation.grants(operation)
+                    && principals.contains(&acl.principal.as_str())
+                    && acl.operation.grants(needed.kind.operation())
                     && (acl.host == ANY_HOST || acl.host == needed.host)
-            });
-            let is_denied = applying.clone().any(|acl| {
-                acl.permission == Permission::Deny
-                    && acl.pattern.overlaps(&needed.pattern)
-                    && !source.of_applications.contains(*acl)
-            });
-            let is_allowed = applying
-                .any(|acl| acl.permission == Permission::Allow && acl.pattern.covers(&needed.pattern));
+            };
+            let mut of_principals =
+                principals.into_iter().filter_map(|principal| denials.get(principal)).flatten();
+            let is_denied = of_principals.any(|acl| applies(acl) && acl.pattern.overlaps(&needed.pattern));
+            let is_allowed = by_pattern
+                .covering(&needed.pattern)
+                .any(|acl| acl.permission == Permission::Allow && applies(acl));
             (is_denied || !is_allowed).then(|| MissingAcl { acl: needed.clone(), is_denied })
         });
         missing.collect()
@@ -159,13 +166,12 @@ impl Applications<'_> {
     /// The ACLs that an operation creates at the side that it opens: the needed ALLOWs, and the DENYs that restrict them. The
     /// other cluster may not understand a DENY for a subnet, so an ALLOW that has one is left out.
     pub fn acls_to_grant(&self, source: &ClusterAcls) -> BTreeSet<ApplicationAcl> {
-        let mut granted = BTreeSet::new();
+        let (denials, mut granted) = (source.denials(), BTreeSet::new());
         for allow in self.needed(source) {
             let operation = allow.kind.operation();
-            let denies = source.of_applications.iter().filter(|acl| {
+            let denies = denials.iter().copied().filter(|acl| {
                 let principals = [acl.principal.as_str(), allow.principal.as_str()];
-                acl.permission == Permission::Deny
-                    && acl.kind == allow.kind
+                acl.kind == allow.kind
                     && acl.operation.grants(operation)
                     && acl.pattern.overlaps(&allow.pattern)
                     && (acl.principal == allow.principal || principals.contains(&EVERYBODY))
@@ -344,7 +350,7 @@ mod tests {
         ] {
             let new = of_app(kind, name);
             assert_eq!(
-                present.may_lock_out(&new).then(|| new.own_acl("User:strait").pattern),
+                present.lock_out_matcher()(&new).then(|| new.own_acl("User:strait").pattern),
                 expected,
                 "{new:?}"
             );

@@ -2,6 +2,8 @@
 
 // ACLs of groups and transactional ids, which applications need besides those of their topics.
 mod applications;
+// The ACLs that apply to a name.
+mod by_pattern;
 // ACLs that were changed while clients were away.
 mod changes;
 // Topics that are open to everybody until a move gives them an ACL.
@@ -12,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
+use by_pattern::ByPattern;
 pub use changes::{AclChanges, Reconciliation};
 pub use first_acls::FirstAcls;
 
@@ -59,8 +62,9 @@ impl Closing {
 pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Closing {
     let mut closing = Closing::of_open_topics(acls, topics);
     let can_be_denied = |acl: &&TopicAcl| acl.principal != EVERYBODY && !own.contains(&acl.principal);
-    for acl in acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied) {
-        for topic in topics.iter().filter(|topic| acl.topics.matches(topic)) {
+    let writers = by_topic(acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied));
+    for topic in topics {
+        for acl in writers.matching(topic) {
             closing.deny.insert(TopicAcl {
                 topics: TopicPattern::literal(topic),
                 principal: acl.principal.clone(),
@@ -78,11 +82,14 @@ pub fn restated<'a>(
     acls: &BTreeSet<TopicAcl>,
     names: impl IntoIterator<Item = (&'a String, &'a String)>,
 ) -> BTreeSet<TopicAcl> {
-    let of_topic = |(topic, new_name): (&'a String, &'a String)| {
-        let applying = acls.iter().filter(move |acl| acl.topics.matches(topic));
-        applying.map(move |acl| TopicAcl { topics: TopicPattern::literal(new_name), ..acl.clone() })
-    };
-    names.into_iter().flat_map(of_topic).collect()
+    let (acls, mut literal) = (by_topic(acls), BTreeSet::new());
+    for (topic, new_name) in names {
+        literal.extend(
+            acls.matching(topic)
+                .map(|acl| TopicAcl { topics: TopicPattern::literal(new_name), ..acl.clone() }),
+        );
+    }
+    literal
 }
 
 /// The same for another cluster. That cluster may not understand a DENY for a subnet, so a topic that has one gets no ACL at all.
@@ -92,9 +99,9 @@ pub fn for_other_cluster(acls: &BTreeSet<TopicAcl>, names: &BTreeMap<String, Str
     restated(acls, names.iter().filter(|(topic, _)| !has_subnet(topic)))
 }
 
-/// Whether an ACL lets anybody write to the topic.
-pub fn has_writer(acls: &BTreeSet<TopicAcl>, topic: &str) -> bool {
-    acls.iter().any(|acl| lets_write(acl) && acl.topics.matches(topic))
+/// Tests whether an ACL lets anybody write to a topic.
+pub fn writer_matcher(acls: &BTreeSet<TopicAcl>) -> impl Fn(&str) -> bool {
+    matcher(acls.iter().filter(|acl| lets_write(acl)))
 }
 
 /// The topics that an ACL for writers names in full, whether or not they exist.
@@ -109,17 +116,12 @@ fn lets_write(acl: &TopicAcl) -> bool {
 
 /// Tests whether any of these ACLs is about a topic, in a time that hardly depends on their number.
 fn matcher<'a>(acls: impl Iterator<Item = &'a TopicAcl>) -> impl Fn(&str) -> bool {
-    let (mut names, mut prefixes) = (BTreeSet::new(), BTreeSet::new());
-    for acl in acls {
-        match acl.topics.prefix() {
-            Some(prefix) => prefixes.insert(prefix),
-            None => names.insert(acl.topics.name.as_str()),
-        };
-    }
-    move |topic| {
-        names.contains(topic)
-            || (0..=topic.len()).filter_map(|end| topic.get(..end)).any(|start| prefixes.contains(start))
-    }
+    let acls = by_topic(acls);
+    move |topic| acls.matching(topic).next().is_some()
+}
+
+fn by_topic<'a>(acls: impl IntoIterator<Item = &'a TopicAcl>) -> ByPattern<'a, TopicAcl> {
+    ByPattern::new(acls, |acl| &acl.topics)
 }
 
 #[cfg(test)]

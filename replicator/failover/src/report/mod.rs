@@ -5,7 +5,7 @@ mod drill;
 // As Markdown.
 mod markdown;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::group::GroupState;
@@ -203,6 +203,12 @@ impl Findings {
         if !self.gaps.contains(&text) {
             self.gaps.push(text);
         }
+    }
+
+    /// The same for many texts, such as one for each group.
+    pub fn note_gaps(&mut self, texts: impl IntoIterator<Item = String>) {
+        let mut noted = BTreeSet::from_iter(self.gaps.iter().cloned());
+        self.gaps.extend(texts.into_iter().filter(|text| noted.insert(text.clone())));
     }
 }
 

@@ -1,5 +1,6 @@
 //! What the target keeps of a flow beside its settings: operations, reports, results. Each is a JSON document with a name.
 
+use std::any::Any;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -12,15 +13,18 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::state_topic::{DamagedDocument, parse_document};
 use tracing::error;
 
-use super::desired::{DOCUMENT, Settings};
+use super::desired::{DOCUMENT, Settings, SettingsOfFlows};
 use super::{Control, ControlError, Known};
 
 /// The documents whose names begin so belong to the pair of clusters.
 const OF_THE_PAIR: [&str; 4] = ["operation", "report/", "drill-report/", "pair-"];
 /// Of one record. A longer document is split; brokers take 1 MiB by default.
 const PART_BYTES: usize = 500_000;
-/// Of one document.
-const MOST_PARTS: usize = 64;
+/// Of one document. The report of a move takes about 100 bytes for each partition.
+const MOST_PARTS: usize = 128;
+
+/// The results of [`Control::remembered_document`], by owner and name.
+pub(super) type Remembered = BTreeMap<(String, String), Box<dyn Any + Send>>;
 
 /// The name of a document, and the type of its content. A name that ends with `/` stands for a series of documents with ids.
 pub(crate) struct Document<T> {
@@ -80,6 +84,15 @@ impl Known {
     fn settings_of(&self, flow: &str) -> impl Iterator<Item = &Settings> {
         self.changes.values().filter_map(move |of_target| of_target.get(flow))
     }
+
+    /// Forgets the parsed documents that differ in a cluster's `new` settings.
+    pub(super) fn forget_changed_documents(&mut self, alias: &str, new: &SettingsOfFlows) {
+        let old = self.changes.get(alias);
+        self.remembered.retain(|(owner, name), _| {
+            let (old, begin) = (old.and_then(|old| old.get(owner)), format!("{DOCUMENT}{name}#"));
+            beginning_with(old.into_iter(), &begin).eq(beginning_with(new.get(owner).into_iter(), &begin))
+        });
+    }
 }
 
 impl Control {
@@ -101,6 +114,25 @@ impl Control {
         self.unless_damaged(self.document(flow, document)).flatten()
     }
 
+    /// As [`Self::document`], for a large document that is needed often. It is parsed once after each change.
+    pub(crate) fn remembered_document<T: DeserializeOwned + Clone + Send + 'static>(
+        &self,
+        flow: &str,
+        document: &Document<T>,
+    ) -> Result<Option<T>, DamagedDocument> {
+        let (mut known, key) = (self.known(), (flow.to_owned(), document.name.to_string()));
+        if let Some(found) =
+            known.remembered.get(&key).and_then(|found| found.downcast_ref::<Result<T, DamagedDocument>>())
+        {
+            return found.clone().map(Some);
+        }
+        let found = document.find(flow, known.settings_of(flow)).transpose();
+        if let Some(found) = &found {
+            known.remembered.insert(key, Box::new(found.clone()));
+        }
+        found.transpose()
+    }
+
     /// The documents of a series by their ids. A damaged one is logged as an error.
     pub(crate) fn intact_documents<T: DeserializeOwned>(
         &self,
@@ -111,7 +143,8 @@ impl Control {
         found.into_iter().filter_map(|(id, document)| Some((id, self.unless_damaged(document)?))).collect()
     }
 
-    pub(super) fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
+    /// Logs a damaged document as an error, once.
+    pub(crate) fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
         if let Err(damaged @ DamagedDocument { owner, name, reason, .. }) = &read
             && self.known().said.insert(format!("{owner}/{name}"), reason.clone()).is_none()
         {
@@ -244,12 +277,11 @@ impl Control {
     ) -> Result<(), ControlError> {
         let kept = self.kept(target).ok_or_else(|| ControlError::NoFlow(flow.to_owned()))?;
         let mut kept = kept.lock().await;
-        let settings = match written.is_empty() && removed.is_empty() {
-            true => kept.read().await,
-            false => kept.write(flow, written, removed).await,
-        };
         let failed = |source| ControlError::Target { alias: target.to_owned(), source };
-        self.take_in(target, settings.map_err(failed)?);
+        if written.is_empty() && removed.is_empty() {
+            return self.read_and_take_in(target, &mut kept).await.map_err(failed);
+        }
+        self.take_in(target, kept.write(flow, written, removed).await.map_err(failed)?);
         Ok(())
     }
 }
@@ -263,10 +295,7 @@ pub(super) fn outlives_flow(record: &str) -> bool {
 /// Joins the parts of the documents whose names begin with `prefix`.
 fn joined<'a>(settings: impl Iterator<Item = &'a Settings>, prefix: &str) -> BTreeMap<String, String> {
     let begin = format!("{DOCUMENT}{prefix}");
-    let parts = settings.flat_map(|settings| {
-        settings.range(begin.clone()..).take_while(|(name, _)| name.starts_with(&begin))
-    });
-    let parts = parts.filter_map(|(name, part)| {
+    let parts = beginning_with(settings, &begin).filter_map(|(name, part)| {
         let (name, number) = name.strip_prefix(DOCUMENT)?.rsplit_once('#')?;
         Some((name.to_owned(), number.parse::<usize>().ok()?, part.value.as_str()))
     });
@@ -275,6 +304,15 @@ fn joined<'a>(settings: impl Iterator<Item = &'a Settings>, prefix: &str) -> BTr
         documents.entry(name).or_default().insert(number, part);
     }
     documents.into_iter().map(|(name, parts)| (name, parts.into_values().collect())).collect()
+}
+
+fn beginning_with<'a>(
+    settings: impl Iterator<Item = &'a Settings>,
+    begin: &str,
+) -> impl Iterator<Item = (&'a String, &'a Setting)> {
+    settings.flat_map(move |settings| {
+        settings.range(begin.to_owned()..).take_while(move |(name, _)| name.starts_with(begin))
+    })
 }
 
 fn part_name(name: &str, number: usize) -> String {

@@ -141,6 +141,7 @@ struct Known {
     changes: BTreeMap<String, SettingsOfFlows>,
     operations: parsed::Parsed<Operation>,
     stored_records: parsed::Parsed<ActiveRecord>,
+    remembered: documents::Remembered,
     /// From the cache, for targets that have not been read since the start.
     last_changes: BTreeMap<String, SettingsOfFlows>,
     /// Pauses that are in force here although their targets have not stored them yet.
@@ -161,6 +162,7 @@ impl Known {
     fn set_changes(&mut self, alias: &str, settings: SettingsOfFlows) {
         self.operations.take_in(alias, &settings);
         self.stored_records.take_in(alias, &settings);
+        self.forget_changed_documents(alias, &settings);
         self.changes.insert(alias.to_owned(), settings);
     }
 }
@@ -173,6 +175,7 @@ impl Control {
             changes: BTreeMap::new(),
             operations: parsed::Parsed::new(OPERATION),
             stored_records: parsed::Parsed::new(ACTIVE),
+            remembered: documents::Remembered::new(),
             unstored_pauses: BTreeMap::new(),
             failed_reads: BTreeSet::new(),
             applied_roles: BTreeMap::new(),
@@ -290,6 +293,16 @@ impl Control {
                 known.log_overrides(Some(alias));
             }
         }
+    }
+
+    /// Reads a cluster and takes in what it keeps. Most reads find nothing new, and then copy no documents.
+    async fn read_and_take_in(&self, alias: &str, kept: &mut KeptSettings) -> Result<(), SettingsError> {
+        kept.follow().await?;
+        let is_known = self.known().changes.get(alias).is_some_and(|known| kept.has_settings(known));
+        if !is_known {
+            self.take_in(alias, kept.settings());
+        }
+        Ok(())
     }
 
     fn kept(&self, alias: &str) -> Option<Arc<tokio::sync::Mutex<KeptSettings>>> {

@@ -71,7 +71,7 @@ impl Control {
         alias: &str,
         kept: &mut KeptSettings,
     ) -> Result<(), SettingsError> {
-        self.take_in(alias, kept.read().await?);
+        self.read_and_take_in(alias, kept).await?;
         let waiting = self.known().unstored_pauses.get(alias).cloned().unwrap_or_default();
         for (id, pause) in waiting {
             let mut records = pause.clone();

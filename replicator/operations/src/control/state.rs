@@ -14,6 +14,8 @@ use super::desired::SettingsOfFlows;
 
 /// For all that one look or one change needs of the cluster.
 const LIMIT: Duration = Duration::from_secs(10);
+/// A change gets that time again for each so many bytes, which the report of a large flow needs over a long distance.
+const BYTES_PER_LIMIT: usize = 4 << 20;
 
 /// In place of a flow id, which always has `--`, in the records of the audit log.
 pub(super) const AUDIT: &str = "audit";
@@ -94,9 +96,44 @@ impl KeptSettings {
         })
     }
 
-    /// Reads what is new.
+    /// Reads what is new, and returns all settings.
     pub(super) async fn read(&mut self) -> Result<SettingsOfFlows, SettingsError> {
-        let read = match timeout(LIMIT, self.catch_up()).await {
+        self.follow().await?;
+        Ok(self.settings())
+    }
+
+    /// Reads what is new.
+    pub(super) async fn follow(&mut self) -> Result<(), SettingsError> {
+        self.follow_within(LIMIT).await
+    }
+
+    /// A copy of the settings as read last, with all documents.
+    pub(super) fn settings(&self) -> SettingsOfFlows {
+        let mut settings = SettingsOfFlows::new();
+        for (flow, name, setting) in self.records() {
+            settings.entry(flow.clone()).or_default().insert(name.clone(), setting.clone());
+        }
+        settings
+    }
+
+    /// Whether [`Self::settings`] would return these.
+    pub(super) fn has_settings(&self, known: &SettingsOfFlows) -> bool {
+        self.records().eq(known
+            .iter()
+            .flat_map(|(flow, settings)| settings.iter().map(move |(name, setting)| (flow, name, setting))))
+    }
+
+    fn records(&self) -> impl Iterator<Item = (&String, &String, &Setting)> {
+        self.view.state.iter().filter_map(|record| match record {
+            (Key::Setting { flow, name }, Value::Setting(setting)) if self.has_topic() && flow != AUDIT => {
+                Some((flow, name, setting))
+            }
+            _ => None,
+        })
+    }
+
+    async fn follow_within(&mut self, limit: Duration) -> Result<(), SettingsError> {
+        let read = match timeout(limit, self.catch_up()).await {
             Ok(read) => read,
             Err(elapsed) => Err(elapsed.into()),
         };
@@ -115,6 +152,8 @@ impl KeptSettings {
         removed: Vec<String>,
     ) -> Result<SettingsOfFlows, SettingsError> {
         let cluster = self.connect().await?;
+        let bytes: usize = written.iter().map(|(_, setting)| setting.value.len()).sum();
+        let limit = LIMIT.saturating_mul(u32::try_from(1 + bytes / BYTES_PER_LIMIT).unwrap_or(u32::MAX));
         let key = |name: String| Key::Setting { flow: flow.to_owned(), name };
         let written: Vec<(Key, Value)> =
             written.into_iter().map(|(name, setting)| (key(name), Value::Setting(setting))).collect();
@@ -127,8 +166,9 @@ impl KeptSettings {
             topic.write_and_remove(&written, &removed).await?;
             Ok::<_, StateError>(topic)
         };
-        self.topic = Some(timeout(LIMIT, writing).await??);
-        self.read().await.map_err(|error| SettingsError::Unread(Box::new(error)))
+        self.topic = Some(timeout(limit, writing).await??);
+        self.follow_within(limit).await.map_err(|error| SettingsError::Unread(Box::new(error)))?;
+        Ok(self.settings())
     }
 
     pub(super) async fn connect(&mut self) -> Result<Cluster, ClientError> {
@@ -139,26 +179,18 @@ impl KeptSettings {
         Ok(self.connected.insert(connected).clone())
     }
 
-    async fn catch_up(&mut self) -> Result<SettingsOfFlows, SettingsError> {
+    async fn catch_up(&mut self) -> Result<(), SettingsError> {
         let cluster = self.connect().await?;
         if self.topic.is_none() {
             // Flows make the topic when they need it.
             if !StateTopic::of(cluster.clone()).exists().await? {
-                return Ok(SettingsOfFlows::new());
+                return Ok(());
             }
             self.topic = Some(StateTopic::open(cluster, self.replication_factor, self.store.clone()).await?);
         }
         if let Some(topic) = &self.topic {
             topic.catch_up_settings(&mut self.view).await?;
         }
-        let mut settings = SettingsOfFlows::new();
-        for (key, value) in self.view.state.iter() {
-            if let (Key::Setting { flow, name }, Value::Setting(setting)) = (key, value)
-                && flow != AUDIT
-            {
-                settings.entry(flow.clone()).or_default().insert(name.clone(), setting.clone());
-            }
-        }
-        Ok(settings)
+        Ok(())
     }
 }

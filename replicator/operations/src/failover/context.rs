@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 use strait_client::{ClientError, Cluster};
+use strait_failover::scale::Scale;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{FlowHandle, FlowRegistry};
 use strait_replicator_flow::status::DaemonStatus;
@@ -70,8 +71,15 @@ impl FailoverContext {
     /// The handle of a flow whose groups and ACLs this daemon syncs. The registry also keeps those of flows that another daemon has taken over.
     pub(super) fn synced_here(&self, id: &str) -> Option<FlowHandle> {
         self.flows.get(id).filter(|handle| {
-            handle.is_running() || self.status.flow(id).is_some_and(|status| !status.is_synced_elsewhere)
+            handle.is_running() || self.status.summary(id).is_some_and(|status| !status.is_synced_elsewhere)
         })
+    }
+
+    /// How much more time the work on a flow's pair gets, by the partitions that this daemon knows of.
+    pub(super) fn scale(&self, flow: &Flow) -> Scale {
+        let counts = [flow.id(), flow.reversed().id()]
+            .map(|id| self.status.summary(&id).map_or(0, |status| status.partition_count));
+        Scale::of(counts[0].max(counts[1]))
     }
 
     /// A flow as the configuration file has it.

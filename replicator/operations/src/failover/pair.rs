@@ -129,6 +129,11 @@ impl FailoverContext {
         }
     }
 
+    /// The switch point of a flow. A damaged one is logged as an error.
+    pub(super) fn intact_switch_point(&self, flow: &str) -> Option<SwitchPoint> {
+        self.control.unless_damaged(self.control.remembered_document(flow, SWITCH_POINT)).flatten()
+    }
+
     /// What remains of deleted topics at a flow's source.
     pub(super) fn leftovers(&self, flow: &Flow) -> Result<Leftovers, DamagedDocument> {
         Ok(self

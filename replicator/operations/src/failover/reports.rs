@@ -2,6 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use strait_failover::operation::Operation;
 use strait_failover::report::{Drill, DrillResult, Report};
 use tracing::{info, warn};
 
@@ -12,12 +13,25 @@ use crate::control::{ControlError, Document};
 const MOST_REPORTS: usize = 20;
 /// The reports of operations, by their ids.
 pub(super) const REPORT: &Document<Report> = &Document::new("report/");
+/// The same documents, of which only the operation is kept.
+const REPORTED_OPERATION: &Document<ReportedOperation> = &Document::new("report/");
 /// The reports of drills, by their ids.
 pub(super) const DRILL_REPORT: &Document<Drill> = &Document::new("drill-report/");
 /// The result of the last drill, for readiness.
 pub(super) const LAST_DRILL: &Document<DrillResult> = &Document::new("drill/last");
 /// A drill that has paused its flow, with its report so far.
 pub(super) const ISOLATION: &Document<Isolation> = &Document::new("drill/isolation");
+
+/// The findings of a report have an entry for each partition and group, and most readers do not need them.
+#[derive(Clone, Deserialize)]
+#[serde(from = "Report")]
+struct ReportedOperation(Operation);
+
+impl From<Report> for ReportedOperation {
+    fn from(report: Report) -> Self {
+        Self(report.operation)
+    }
+}
 
 /// What is stored while the flow is paused.
 #[derive(Serialize, Deserialize)]
@@ -49,6 +63,22 @@ impl FailoverContext {
     /// The reports of one kind, the newest first.
     pub(super) fn reports<T: DeserializeOwned>(&self, flow: &str, kind: &Document<T>) -> Vec<T> {
         self.control.intact_documents(flow, kind).into_values().rev().collect()
+    }
+
+    /// The operations of a flow that have a report, the newest first.
+    pub(super) fn reported_operations(&self, flow: &str) -> impl Iterator<Item = Operation> {
+        let ids = self.control.document_ids(flow, REPORT).into_iter().rev();
+        ids.filter_map(move |id| self.reported_operation(flow, &id))
+    }
+
+    pub(super) fn reported_operation(&self, flow: &str, id: &str) -> Option<Operation> {
+        let read = self.control.remembered_document(flow, &REPORTED_OPERATION.with_id(id));
+        self.control.unless_damaged(read).flatten().map(|reported| reported.0)
+    }
+
+    /// The whole report of one of these operations.
+    pub(super) fn report_of(&self, flow: &str, operation: &Operation) -> Option<Report> {
+        self.control.intact_document(flow, &REPORT.with_id(&operation.id))
     }
 
     /// Keeps another one, and removes the oldest.

@@ -136,6 +136,12 @@ impl PeerOffsets {
         Self { max_age: RECENT, ..self.clone() }
     }
 
+    /// Continues with what `earlier` has read of the same state topic. That one starts over if it is asked again.
+    pub(super) async fn take_view_of(&self, earlier: &Self) {
+        let Known { view, .. } = std::mem::take(&mut *earlier.known.lock().await);
+        self.known.lock().await.view = view;
+    }
+
     /// All partitions of the flow, as far as they are copied.
     pub(in crate::flow) async fn copied(&self) -> Result<Vec<CopiedPartition>, StateError> {
         let mut known = self.known.lock().await;

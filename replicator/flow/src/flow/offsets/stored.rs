@@ -34,10 +34,36 @@ impl StoredOffsets {
             _ => None,
         });
         let Some((_, source_id)) = sources.max() else { return Ok(None) };
+        Ok(Some(Self::of(flow, source_id.clone(), target, state)))
+    }
+
+    /// The same for a caller that knows the source's cluster id. Of the state topic, these maps read only what `earlier` has not read.
+    pub async fn of_source(
+        flow: &str,
+        source_id: String,
+        target: &Cluster,
+        earlier: Option<&Self>,
+    ) -> Result<Option<Self>, StateError> {
+        let mut state = StateTopic::of(target.clone());
+        if !state.exists().await? {
+            return Ok(None);
+        }
+        let found = Self::of(flow, source_id, target, state);
+        if let Some(earlier) = earlier {
+            found.offsets.take_view_of(&earlier.offsets).await;
+        }
+        Ok(Some(found))
+    }
+
+    fn of(flow: &str, source_id: String, target: &Cluster, state: StateTopic) -> Self {
         let chunks =
             ChunkTopic::new(target.clone(), state.offset_map(), -1, flow.to_owned(), source_id.clone());
-        let offsets = PeerOffsets::without_source(flow, source_id.clone(), state, chunks.clone());
-        Ok(Some(Self::new(offsets, chunks)))
+        Self::new(PeerOffsets::without_source(flow, source_id, state, chunks.clone()), chunks)
+    }
+
+    /// Reads the state topic now, so that the next question has little left to read.
+    pub async fn catch_up(&self) -> Result<(), StateError> {
+        self.offsets.stored_answers(Direction::ToTarget, &[]).await.map(drop)
     }
 
     fn new(offsets: PeerOffsets, chunks: ChunkTopic) -> Self {

@@ -213,11 +213,12 @@ impl Drills {
             for flow in &self.context.control.applied_flows().flows {
                 let id = flow.id();
                 let interval = i64::try_from(flow.rehearse_interval_ms).unwrap_or(i64::MAX);
+                if interval == 0 || flow.paused {
+                    continue;
+                }
                 let is_due = self.last(&id).is_none_or(|last| unix_ms() - last.ended_at_ms >= interval);
-                let runs_here = self.context.synced_here(&id).is_some() && !flow.paused;
-                if interval == 0
-                    || !is_due
-                    || !runs_here
+                if !is_due
+                    || self.context.synced_here(&id).is_none()
                     || self.operations.runs(flow)
                     || self.turn(&id).is_err()
                 {

@@ -15,7 +15,7 @@ use super::export::EXPORTED;
 use super::outcome::{NotDone, counted};
 use super::progress::{Leg, Offsets, named, newest_positions, places_of, read_each, read_from, selection_of};
 use super::steps::Steps;
-use crate::failover::reports::REPORT;
+
 use crate::failover::way_back::with_moved_topics;
 
 const MISMATCH: &str = "did not match the source before the failover";
@@ -150,10 +150,11 @@ impl Steps {
         back: &Leg,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
-        let reports = self.context.reports(&self.id, REPORT).into_iter().map(|report| report.operation);
-        let mut moves =
-            reports.filter(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
-        let Some(moved_at_ms) = moves.next().map(|one| one.started_at_ms) else { return Ok(()) };
+        let moved = self
+            .context
+            .reported_operations(&self.id)
+            .find(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
+        let Some(moved_at_ms) = moved.map(|one| one.started_at_ms) else { return Ok(()) };
         let returning = BTreeSet::from_iter(back.topics().await?);
         let names =
             self.copied_by(&self.flow()?).await?.into_iter().flat_map(|(topic, remote)| [topic, remote]);

@@ -155,6 +155,9 @@ async fn read_changes(control: &Control, leg: &Leg) -> Result<StoredChanges, Not
     let Some(now) = read_acls(&leg.source, &leg.flow.source).await? else {
         return Ok(StoredChanges::default());
     };
+    if now.of_topics == arrival {
+        return Ok(StoredChanges::default());
+    }
     let names =
         leg.topics().await?.into_iter().map(|topic| (topic.clone(), leg.remote_topic(&topic))).collect();
     let mut found = AclChanges::between(&arrival, &now.of_topics, &names);

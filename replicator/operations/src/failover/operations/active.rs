@@ -113,7 +113,7 @@ impl FailoverOperations {
         let selection =
             selection_of(&configured).ok().filter(|selection| !selection.selects(&topic).is_selected())?;
         let remote = selection.policy.remote_topic(configured.name_of_source(), &topic);
-        match control.document(&configured.id(), SWITCH_POINT).transpose()? {
+        match control.remembered_document(&configured.id(), SWITCH_POINT).transpose()? {
             // Somebody may ask with the remote name.
             Ok(point) => (point.lacks(&remote) && point.lacks(&topic)).then_some(Ok(configured.source)),
             Err(damaged) => Some(Err(damaged.into())),
@@ -221,8 +221,7 @@ impl FailoverOperations {
             .document_ids(flow, REPORT)
             .pop()
             .filter(|id| id.ends_with(OperationKind::Reverse.as_str()));
-        let reason =
-            id.and_then(|id| control.intact_document(flow, &REPORT.with_id(id))?.operation.aborted_because);
+        let reason = id.and_then(|id| self.context.reported_operation(flow, &id)?.aborted_because);
         reason.map_or_else(String::new, |reason| format!(". The last attempt was aborted: {reason}"))
     }
 

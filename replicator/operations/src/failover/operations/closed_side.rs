@@ -9,11 +9,12 @@ use std::time::Duration;
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Side;
 use strait_failover::permissions;
+use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
 use super::FailoverOperations;
@@ -34,6 +35,8 @@ struct ClosedSide<'a> {
     steps: Steps,
     /// The topics and ACLs that the source had at the last look.
     seen: (Vec<String>, BTreeSet<TopicAcl>),
+    /// Unless the ACLs change, the topics of a large flow are not listed again before this time.
+    listing_due: Instant,
 }
 
 /// Looks after the sources of all flows that a move has stopped, forever.
@@ -52,9 +55,20 @@ pub(super) async fn keep_closed(operations: &FailoverOperations) {
             let id = flow.id();
             let mut side = before.remove(&id).filter(|side| side.record == record).unwrap_or_else(|| {
                 let steps = Steps::watching(context.clone(), &id, &record.at_target());
-                ClosedSide { operations, record, steps, seen: Default::default() }
+                ClosedSide {
+                    operations,
+                    record,
+                    steps,
+                    seen: Default::default(),
+                    listing_due: Instant::now(),
+                }
             });
-            match timeout(LOOK_LIMIT, Box::pin(side.look(flow))).await.map_err(NotDone::not_yet).flatten() {
+            let scale = context.scale(flow);
+            match timeout(scale.apply(LOOK_LIMIT), Box::pin(side.look(flow, scale)))
+                .await
+                .map_err(NotDone::not_yet)
+                .flatten()
+            {
                 Ok(()) => {
                     failures.remove(&id);
                     sides.insert(id, side);
@@ -94,9 +108,13 @@ fn closing_record(operations: &FailoverOperations, flow: &Flow) -> Option<Active
 }
 
 impl ClosedSide<'_> {
-    async fn look(&mut self, flow: &Flow) -> Result<(), NotDone> {
+    async fn look(&mut self, flow: &Flow, scale: Scale) -> Result<(), NotDone> {
         let source = self.steps.cluster(Side::Source).await?;
         let Some(acls) = read_acls(&source, &flow.source).await? else { return Ok(()) };
+        if acls.of_topics == self.seen.1 && Instant::now() < self.listing_due {
+            return Ok(());
+        }
+        self.listing_due = Instant::now() + scale.extra(INTERVAL);
         let metadata =
             source.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
         let (id, ids) = (source.cluster_id(), &self.record.cluster_ids);
@@ -105,6 +123,7 @@ impl ClosedSide<'_> {
         let seen = (metadata.topics.keys().cloned().collect(), acls.of_topics);
         if is_source && seen != self.seen {
             self.close_new_topics(flow, &seen.1).await?;
+            self.steps.forget_states();
             self.seen = seen;
         }
         Ok(())

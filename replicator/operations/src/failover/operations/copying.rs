@@ -91,7 +91,7 @@ impl Steps {
         let leg = self.leg(direction).await?;
         check_partition_counts(&leg).await?;
         leg.check_target_kept_copy(&self.context).await?;
-        let status = self.context.status.flow(&leg.flow.id());
+        let status = self.context.status.summary(&leg.flow.id());
         let lag = status.as_ref().and_then(|status| status.lag_seconds);
         if lag.is_some_and(|seconds| seconds <= NEARLY_LEVEL_SECONDS) {
             return unchanged(format!("{} has nearly caught up", leg.flow.id()));

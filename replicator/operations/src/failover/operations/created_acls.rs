@@ -8,7 +8,7 @@ use strait_failover::operation::{OperationKind, Side};
 use strait_replicator_core::acl_plan::{AclOrigin, TopicAcl};
 use strait_replicator_core::state_record::{Key, State, Value};
 use strait_replicator_flow::flow::acl_as_request;
-use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
+use strait_replicator_flow::state_topic::{StateError, StateTopic};
 
 use super::outcome::NotDone;
 use super::steps::Steps;
@@ -40,10 +40,9 @@ impl CreatedAcls {
         let factor = steps.context.control.configuration().replication_factor_at(here);
         let failed = |error: StateError| NotDone::not_yet(format!("{here}: {error}"));
         let state = StateTopic::open(cluster.clone(), factor, None).await.map_err(failed)?;
-        let mut view = StateView::default();
-        state.catch_up(&mut view, Isolation::OutsideTransactions).await.map_err(failed)?;
-        let id = format!("{here}--{there}");
-        let mut made = BTreeSet::from_iter(created_for(&view.state, &id).cloned());
+        let (id, known) = (format!("{here}--{there}"), steps.state(here));
+        let mut made =
+            BTreeSet::from_iter(created_for(&*known.read_open(&state).await.map_err(failed)?, &id).cloned());
         // An abort must not open the source for the topics that had moved before.
         if steps.is_partial()
             || side == Side::Source

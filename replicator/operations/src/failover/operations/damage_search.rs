@@ -55,11 +55,33 @@ impl<'a> Search<'a> {
         })
     }
 
+    /// After a failover, each partition's last copied record is compared. This asks for those of many partitions together, and returns
+    /// the result of [`Leg::copied_beyond`], or nothing if that has failed.
+    pub(super) async fn read_ahead(&self, positions: &[(Place, StoredPosition)]) -> Offsets {
+        if !self.switch_point.is_unplanned {
+            return Offsets::new();
+        }
+        let leg = self.leg;
+        let beyond = leg.copied_beyond(positions).await.unwrap_or_default();
+        let (mut originals, mut copies) = (Vec::new(), Vec::new());
+        for (place, position) in positions {
+            originals.push((place.clone(), (position.source_offset - 1).max(0)));
+            copies.push(((leg.remote_topic(&place.0), place.1), (position.target_offset - 1).max(0)));
+        }
+        tokio::join!(
+            leg.source_ahead.load(&leg.source, leg.flow.isolation.into(), &originals),
+            leg.target_ahead.load(&leg.target, IsolationLevel::ReadCommitted, &copies)
+        );
+        beyond
+    }
+
+    /// `beyond` is the partition's result of [`Self::read_ahead`].
     pub(super) async fn damage(
         &self,
         place: &Place,
         position: &StoredPosition,
         need: Need,
+        beyond: Option<i64>,
     ) -> Result<Option<Damage>, NotDone> {
         let end = match need {
             Need::Nothing => return Ok(None),
@@ -75,7 +97,7 @@ impl<'a> Search<'a> {
             lost_from = self.first_replaced(place, lost_from).await?;
         }
         if lost_from == position.source_offset {
-            return if may_have_crashed { self.lost_beyond(place, position).await } else { Ok(None) };
+            return if may_have_crashed { self.lost_beyond(place, position, beyond).await } else { Ok(None) };
         }
         let (kept, mut clues) = (self.last_shared(place, lost_from).await?, RefillClues::default());
         clues.copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
@@ -298,8 +320,16 @@ impl<'a> Search<'a> {
     }
 
     /// A daemon that was killed has copied more than its stored position says, and the source may have lost just these records.
-    async fn lost_beyond(&self, place: &Place, position: &StoredPosition) -> Result<Option<Damage>, NotDone> {
-        let copied = self.leg.copied_beyond(place, position).await?;
+    async fn lost_beyond(
+        &self,
+        place: &Place,
+        position: &StoredPosition,
+        known: Option<i64>,
+    ) -> Result<Option<Damage>, NotDone> {
+        let copied = match known {
+            Some(copied) => copied,
+            None => self.leg.copied_beyond(&[(place.clone(), position.clone())]).await?[place],
+        };
         let source = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
         let (kept, lost_from) = pass(&source, position.source_offset, copied).await?;
         if kept == copied {

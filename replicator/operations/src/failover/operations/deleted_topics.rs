@@ -15,7 +15,7 @@ use super::progress::{Leg, ends_at, selection_of};
 use super::steps::Steps;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
-use crate::failover::pair::{LEFTOVERS, SWITCH_POINT};
+use crate::failover::pair::LEFTOVERS;
 
 /// The topics that were deleted at the flow's source, for a failover, which cannot list that cluster.
 const ORPHANED: &Document<BTreeSet<String>> = &Document::new("pair-orphaned");
@@ -28,14 +28,14 @@ pub(super) async fn store_orphaned(context: &FailoverContext, leg: &Leg) -> Resu
     let (control, flow) = (&context.control, leg.flow.id());
     let Some(status) = context
         .status
-        .flow(&flow)
-        .filter(|status| !status.is_synced_elsewhere && !status.partitions.is_empty())
+        .summary(&flow)
+        .filter(|status| !status.is_synced_elsewhere && status.partition_count > 0)
     else {
         return Ok(());
     };
     // A flow that copies back into an original never shows it as orphaned, but the move to its source has noted the topic.
     let (opened, listed) =
-        (control.intact_document(&leg.flow.reversed().id(), SWITCH_POINT), leg.source.metadata().await);
+        (context.intact_switch_point(&leg.flow.reversed().id()), leg.source.metadata().await);
     let mut orphaned = BTreeSet::from_iter(opened.into_iter().flat_map(|point| point.ends.into_keys()));
     orphaned.retain(|topic| !listed.topics.contains_key(topic));
     for one in status.not_copied.iter() {
@@ -58,7 +58,7 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
         steps.context.control.intact_document(&steps.id, ORPHANED).unwrap_or_default()
     } else {
         let leg = steps.leg(left.outgoing()).await?;
-        let mut known = BTreeSet::from_iter(leg.stored().await?.into_keys().map(|(topic, _)| topic));
+        let mut known = leg.stored_topics().await?;
         // A topic may have been deleted before the flow from that side first ran.
         let opened =
             if left == Side::Target { Some(steps.switch_point()?) } else { steps.opposite_switch_point()? };
@@ -159,7 +159,7 @@ pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
         (leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?, leg.source_id().await?);
     let at_target =
         leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
-    let places = leg.stored().await?.into_keys();
+    let places = leg.stored_as(|_| ()).await?.into_keys();
     let keys = places
         .filter(|(topic, _)| {
             at_source.topics.contains_key(topic) && !at_target.topics.contains_key(&leg.remote_topic(topic))

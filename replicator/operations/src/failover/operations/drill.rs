@@ -1,9 +1,12 @@
 //! The steps that a drill adds to an operation.
 
+use std::collections::BTreeSet;
+
 use strait_failover::operation::Side;
 use strait_failover::report::Findings;
 
 use super::outcome::{NotDone, Tried, unchanged};
+use super::progress::listed;
 use super::steps::Steps;
 use crate::failover::canary::{self, CanaryError};
 
@@ -27,13 +30,13 @@ impl Steps {
             not_covered.push("the applications themselves, because no consumer group had members".to_owned());
             return unchanged("no group had members");
         }
-        let (alias, arrived) = (self.alias(side)?, self.groups_with_members(side).await?);
-        let missing: Vec<&str> =
-            active_groups.iter().filter(|id| !arrived.contains(id)).map(String::as_str).collect();
+        let (alias, arrived) =
+            (self.alias(side)?, BTreeSet::from_iter(self.groups_with_members(side).await?));
+        let missing = Vec::from_iter(active_groups.iter().filter(|id| !arrived.contains(*id)).cloned());
         if missing.is_empty() {
             return unchanged(format!("{} groups have members at {alias}", active_groups.len()));
         }
-        let reason = format!("groups have no members at {alias}: {}", missing.join(", "));
+        let reason = format!("groups have no members at {alias}: {}", listed(&missing));
         Err(NotDone::not_yet(reason).at((active_groups.len() - missing.len()) as i64))
     }
 }

@@ -15,7 +15,7 @@ use strait_replicator_core::acl_plan::{
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::{Flow, Rename};
 use strait_replicator_flow::flow::{acl_as_request, subnet_support};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::deleted_topics;
 use super::outcome::NotDone;
@@ -96,12 +96,14 @@ pub(super) struct Needs {
 impl Needs {
     /// The ACLs that a side lacks. A topic that already has a producer there keeps the ACLs that it has.
     pub(super) fn missing_acls(&self, present: &ClusterAcls) -> Vec<Acl> {
-        let of_applications: Vec<Acl> =
-            present.of_applications.iter().map(cluster_acls::as_request).collect();
+        let has_writer = permissions::writer_matcher(&present.of_topics);
         let acls = self.acls.iter().cloned().map(StoredAcl::acl);
         acls.filter(|acl| match acl.resource_type {
-            cluster_acls::TOPIC => !permissions::has_writer(&present.of_topics, &acl.resource_name),
-            _ => !of_applications.contains(acl),
+            cluster_acls::TOPIC => !has_writer(&acl.resource_name),
+            _ => cluster_acls::sorted([acl.clone()])
+                .of_applications
+                .first()
+                .is_none_or(|acl| !present.of_applications.contains(acl)),
         })
         .collect()
     }
@@ -238,9 +240,8 @@ impl Steps {
             let at_home = read_acls(&back.target, &flow.source).await?.unwrap_or_default();
             let at_home = self.without_own(&flow.source, at_home).await.of_topics;
             needs.write_permissions = read_at_source(&self.context, &back).await?.0;
-            needs
-                .write_permissions
-                .retain(|permission| !permissions::has_writer(&at_home, &permission.topics));
+            let has_writer = permissions::writer_matcher(&at_home);
+            needs.write_permissions.retain(|permission| !has_writer(&permission.topics));
         }
         if let Some(acls) = acls.filter(|_| flow.sync_topic_acls) {
             // A topic that was created at the target has no ACLs at the source, and neither has any topic of a rebuilt source.
@@ -262,7 +263,8 @@ pub(super) async fn read_acls(cluster: &Cluster, alias: &str) -> Result<Option<C
 
 /// Keeps storing what a failover would need, for the day when the source no longer answers.
 pub(super) async fn keep_stored(context: &FailoverContext) {
-    let mut known = BTreeSet::new();
+    // By flow: until when its topics are listed again only if something has changed.
+    let mut known = BTreeMap::<String, Instant>::new();
     loop {
         let applied = context.control.applied_flows();
         let running = || applied.flows.iter().filter(|flow| !flow.paused);
@@ -271,14 +273,27 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             // The daemon that runs the flow does it, with the flow's connections.
             let Some(handle) = context.synced_here(&id) else { continue };
             let Ok(leg) = Leg::new(context, flow.clone(), handle.source, handle.target) else { continue };
+            if known.get(&id).is_some_and(|until| Instant::now() < *until)
+                && is_stored(context, &leg).await.unwrap_or(false)
+            {
+                continue;
+            }
             // If this fails, the next round tries again.
             if store_for_failover(context, &leg).await.is_ok() {
-                known.insert(id);
+                known.insert(id, Instant::now() + context.scale(flow).extra(KEEP_INTERVAL));
             }
         }
-        let is_new = running().any(|flow| !known.contains(&flow.id()));
+        let is_new = running().any(|flow| !known.contains_key(&flow.id()));
         tokio::time::sleep(if is_new { FIRST_INTERVAL } else { KEEP_INTERVAL }).await;
     }
+}
+
+/// Whether the stored needs are still those of the topics that were listed last. Listing those of a large cluster takes long.
+async fn is_stored(context: &FailoverContext, leg: &Leg) -> Result<bool, NotDone> {
+    let (permissions, needs) = read_for_topics(context, leg, leg.listed_topics().await?).await?;
+    let (control, id) = (&context.control, leg.flow.id());
+    Ok(control.document(&id, WITHHELD)?.unwrap_or_default() == permissions
+        && control.document(&id, FOR_TARGET)?.unwrap_or_default() == needs)
 }
 
 /// Stores what a failover of this flow would need.
@@ -318,7 +333,15 @@ async fn read_at_source(
     context: &FailoverContext,
     leg: &Leg,
 ) -> Result<(Vec<WritePermission>, Needs), NotDone> {
-    let (flow, topics) = (&leg.flow, leg.topics().await?);
+    read_for_topics(context, leg, leg.topics().await?).await
+}
+
+async fn read_for_topics(
+    context: &FailoverContext,
+    leg: &Leg,
+    topics: Vec<String>,
+) -> Result<(Vec<WritePermission>, Needs), NotDone> {
+    let flow = &leg.flow;
     let acls = read_acls(&leg.source, &flow.source).await?;
     let mut needs = Needs::read(context, flow, (&flow.source, &leg.source), &topics, acls.as_ref()).await?;
     let Some(acls) = acls else { return Ok((Vec::new(), needs)) };
@@ -350,8 +373,10 @@ async fn read_at_source(
     let mut permissions = rules.write_permissions(&acls.of_topics, &topics, subnets);
     // A prefix has no counterpart if the remote names do not share one. Each topic then gets a permission of its own.
     let remote = |topic: &String| rules.selection.policy.remote_topic(&rules.source_alias, topic);
-    let uncovered: Vec<&String> =
-        topics.iter().filter(|topic| !permissions::has_writer(&permissions, &remote(topic))).collect();
+    let uncovered: Vec<&String> = {
+        let has_writer = permissions::writer_matcher(&permissions);
+        topics.iter().filter(|topic| !has_writer(&remote(topic))).collect()
+    };
     let literal = permissions::restated(&acls.of_topics, uncovered.iter().map(|topic| (*topic, *topic)));
     permissions.extend(rules.write_permissions(&literal, &topics, subnets));
     Ok((permissions.iter().map(WritePermission::of).collect(), needs))

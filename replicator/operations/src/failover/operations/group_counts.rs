@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use strait_client::IsolationLevel;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
+use super::group_sync::indexes_of;
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, read_each, read_from};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, read_from};
 use super::steps::Steps;
 use super::waiting::{counted, last_finished};
 
@@ -26,17 +28,17 @@ impl Steps {
         leg: &Leg,
         copied_until: Option<&Offsets>,
     ) -> Result<Vec<GroupMove>, NotDone> {
-        let Some(last) = last_finished(&self.context, &self.id) else {
+        let last = last_finished(&self.context, &self.id)
+            .filter(|last| matches!(last.kind, OperationKind::Failover | OperationKind::Reverse));
+        let Some(last) = last.and_then(|last| self.context.report_of(&self.id, &last)) else {
             return Ok(Vec::new());
         };
         let mut groups = last.findings.groups;
-        match (last.operation.kind, copied_until) {
-            // Once the reverse flow has run, it has changed the offsets at the source.
-            (OperationKind::Failover, Some(copied_until)) if !self.asked.reverse_ran => {
-                self.count(leg, copied_until, &mut groups).await?;
-            }
-            (OperationKind::Failover | OperationKind::Reverse, _) => {}
-            (OperationKind::Promote | OperationKind::Failback, _) => groups.clear(),
+        // Once the reverse flow has run, it has changed the offsets at the source.
+        if let Some(copied_until) =
+            copied_until.filter(|_| last.operation.kind == OperationKind::Failover && !self.asked.reverse_ran)
+        {
+            self.count(leg, copied_until, &mut groups).await?;
         }
         Ok(groups)
     }
@@ -73,11 +75,11 @@ impl Steps {
         groups: &mut Vec<GroupMove>,
     ) -> Result<(), NotDone> {
         let (mut repeated, mut skipped, mut counted) = (Ranges::new(), Ranges::new(), Vec::new());
-        let (mut unsent, mut readers) = (Ranges::new(), Vec::new());
+        let (mut unsent, mut readers, indexes) = (Ranges::new(), Vec::new(), indexes_of(groups));
         for reader in
             self.readers_at(Side::Source).await?.into_iter().filter(|reader| !reader.offsets.is_empty())
         {
-            let index = groups.iter().position(|moved| moved.group == reader.id).unwrap_or_else(|| {
+            let index = indexes.get(&reader.id).copied().unwrap_or_else(|| {
                 let reason =
                     "it had no offsets at the target, so auto.offset.reset decided where it began".to_owned();
                 groups.push(GroupMove::new(&reader.id, GroupState::NoMapping, reason, BTreeMap::new()));
@@ -129,12 +131,18 @@ impl Steps {
     }
 }
 
-async fn count_all(leg: &Leg, ranges: Ranges, groups: usize) -> Result<Vec<u64>, NotDone> {
-    let counted = read_each(ranges, |(place, mut ranges)| async move {
+async fn count_all(leg: &Leg, mut ranges: Ranges, groups: usize) -> Result<Vec<u64>, NotDone> {
+    let mut starts = Offsets::new();
+    for (place, ranges) in &mut ranges {
         ranges.retain(|(_, range)| !range.is_empty());
         ranges.sort_by_key(|(_, range)| range.start);
-        count_ranges(&leg.copied_reader(&place).committed(), &ranges).await
-    });
+        starts.extend(ranges.first().map(|(_, range)| (place.clone(), range.start)));
+    }
+    let ranges = &ranges;
+    let counted =
+        leg.read_each_from(IsolationLevel::ReadCommitted, starts, READ_AT_ONCE, |(place, _)| async move {
+            count_ranges(&leg.copied_reader(&place).committed(), &ranges[&place]).await
+        });
     let mut counts = vec![0; groups];
     for (index, records) in counted.await?.into_iter().flatten() {
         counts[index] += records;

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
-use super::progress::{Offsets, Place, named, read_each};
+use super::progress::{Offsets, Place, listed, named, read_each};
 use super::waiting::Waiting;
 
 use super::rewinds;
@@ -69,6 +69,7 @@ impl Steps {
             unsent.iter().map(|one| ((one.topic.clone(), one.partition), one.last_offset)).collect();
         let (mut round, reads_at_both) =
             (Round::new(last_unsent), from == Side::Source && self.asked.flow_ran && self.was_two_way()?);
+        let earlier = indexes_of(&findings.groups);
         for reader in
             readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())
         {
@@ -104,13 +105,13 @@ impl Steps {
                     wanted.push((place, place.clone(), landing));
                 }
             }
-            let before = findings.groups.iter().find(|moved| moved.group == reader.id);
+            let before = earlier.get(&reader.id).map(|index| &findings.groups[*index]);
             round.add(reader, there, wanted, before);
         }
         commit(&leg.target, &leg.flow.target, &round.commits).await?;
         findings.groups.clone_from(&round.moves);
         if !round.held.is_empty() {
-            let held = round.held.join(", ");
+            let held = listed(&round.held);
             return Err(NotDone::not_yet(format!(
                 "groups have no offsets at {} yet: {held}",
                 leg.flow.target
@@ -127,16 +128,13 @@ impl Steps {
             read_each(to_count, |(place, repeats)| async move { translation.count(&place, &repeats).await })
                 .await?;
         findings.groups = round.counted(&counts, translation.leaves_unsent_out);
-        let (moved, left): (Vec<GroupMove>, Vec<GroupMove>) =
-            findings.groups.iter().cloned().partition(GroupMove::is_synced);
-        for GroupMove { group, reason, .. } in left {
-            findings.note_gap(format!("group {group} was not moved to {}: {reason}", leg.flow.target));
-        }
-        changed(format!(
-            "committed the last offsets of {} at {}",
-            counted(moved.len(), "group"),
-            leg.flow.target
-        ))
+        let left = findings.groups.iter().filter(|moved| !moved.is_synced());
+        let gaps = Vec::from_iter(left.map(|GroupMove { group, reason, .. }| {
+            format!("group {group} was not moved to {}: {reason}", leg.flow.target)
+        }));
+        let moved = findings.groups.len() - gaps.len();
+        findings.note_gaps(gaps);
+        changed(format!("committed the last offsets of {} at {}", counted(moved, "group"), leg.flow.target))
     }
 
     async fn await_end_of_reading(
@@ -213,8 +211,9 @@ impl Steps {
         }
         let wanted = Vec::from_iter(late.iter().map(|reader| (reader.id.clone(), reader.offsets.clone())));
         let (leg, arrived) = (self.leg(side.outgoing()).await?, self.arrived_at(side.other(), &late).await?);
+        let arrived = BTreeMap::from_iter(arrived.into_iter().map(|there| (there.id.clone(), there)));
         for reader in &mut late {
-            let Some(there) = arrived.iter().find(|there| there.id == reader.id) else { continue };
+            let Some(there) = arrived.get(&reader.id) else { continue };
             reader.offsets.retain(|(topic, partition), _| {
                 !there.has_members && !there.offsets.contains_key(&(leg.remote_topic(topic), *partition))
             });
@@ -222,20 +221,23 @@ impl Steps {
         // Nobody waits for them to read to the end.
         let mut found = Findings { unsent: findings.unsent.clone(), ..Findings::default() };
         self.move_groups(side, late, false, &mut found).await?;
+        let (in_found, in_findings, mut gaps) =
+            (indexes_of(&found.groups), indexes_of(&findings.groups), Vec::new());
         for (id, offsets) in wanted {
-            let moved = found
-                .groups
-                .iter()
-                .find(|moved| moved.group == id && moved.is_synced() && moved.has_offsets(&offsets));
+            let moved = in_found
+                .get(&id)
+                .map(|index| &found.groups[*index])
+                .filter(|moved| moved.is_synced() && moved.has_offsets(&offsets));
             let reason = format!("committed at {} after its offsets were moved", leg.flow.source);
-            match findings.groups.iter_mut().find(|earlier| earlier.group == id) {
+            match in_findings.get(&id).and_then(|index| findings.groups.get_mut(*index)) {
                 Some(earlier) => (earlier.reason, earlier.replayed) = (format!("it {reason}"), None),
                 None => findings.groups.extend(moved.cloned()),
             }
             if moved.is_none() {
-                findings.note_gap(format!("group {id} {reason}, so it will read some records again, or begin where auto.offset.reset says"));
+                gaps.push(format!("group {id} {reason}, so it will read some records again, or begin where auto.offset.reset says"));
             }
         }
+        findings.note_gaps(gaps);
         Ok(())
     }
 
@@ -281,9 +283,11 @@ impl Steps {
         findings.groups = groups.iter().map(known_move).collect();
         let is_left =
             |group: &&GroupStatus| matches!(group.state, GroupState::NoMapping | GroupState::Failed);
-        for GroupStatus { id, reason, .. } in groups.iter().filter(is_left) {
-            findings.note_gap(format!("group {id} was not moved to {alias}: {reason}"));
-        }
+        findings.note_gaps(
+            groups.iter().filter(is_left).map(|GroupStatus { id, reason, .. }| {
+                format!("group {id} was not moved to {alias}: {reason}")
+            }),
+        );
         if known.is_some() {
             return changed(format!(
                 "committed the newest known offsets of {}",
@@ -360,6 +364,11 @@ impl Translation {
         });
         Ok(found.collect())
     }
+}
+
+/// The index of each group's move.
+pub(super) fn indexes_of(moves: &[GroupMove]) -> BTreeMap<String, usize> {
+    moves.iter().enumerate().map(|(index, moved)| (moved.group.clone(), index)).collect()
 }
 
 fn known_move(group: &GroupStatus) -> GroupMove {

@@ -9,6 +9,7 @@ use strait_replicator_core::group::{GroupChoice, GroupSelection, NotSyncedReason
 use strait_replicator_flow::flow::{IDLE_STATES, group_kind};
 
 use super::outcome::{NotDone, Tried, unchanged};
+use super::progress::listed;
 
 use super::steps::Steps;
 
@@ -74,7 +75,8 @@ impl Steps {
     /// The topics at the source into which the reverse flow has copied.
     async fn copies_at_source(&self) -> Result<Vec<String>, NotDone> {
         let back = self.leg(Direction::Back).await?;
-        Ok(back.topics().await?.iter().map(|topic| back.remote_topic(topic)).collect())
+        // Deriving that flow has just listed the topics of its source.
+        Ok(back.listed_topics().await?.iter().map(|topic| back.remote_topic(topic)).collect())
     }
 
     /// The groups that move and have members at a side.
@@ -92,7 +94,7 @@ impl Steps {
         if left.is_empty() {
             return unchanged(format!("no group has members at {alias}"));
         }
-        let reason = format!("groups have members at {alias}: {}", left.join(", "));
+        let reason = format!("groups have members at {alias}: {}", listed(&left));
         // Fewer are progress.
         Err(NotDone::not_yet(reason).at(i64::MAX - left.len() as i64))
     }

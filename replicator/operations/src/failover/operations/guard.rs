@@ -17,7 +17,6 @@ use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way};
 use crate::control::Document;
-use crate::failover::reports::REPORT;
 
 /// The id of the last operation whose duty was done.
 const GUARDED: &Document<String> = &Document::new("operation-guarded");
@@ -93,21 +92,27 @@ impl FailoverOperations {
         }
 
         let too_slow =
-            |_| NotDone::not_yet(format!("{} did not answer within {ATTEMPT_LIMIT:?}", flow.source));
+            |limit: Duration| NotDone::not_yet(format!("{} did not answer within {limit:?}", flow.source));
         let finished = match self.unguarded(flow, &record) {
             Some(unfinished) if self.take(&flow.id()) => {
-                let finished =
-                    timeout(ATTEMPT_LIMIT, Box::pin(self.finish(flow, &record, &unfinished))).await;
+                let limit = self.context.scale(flow).apply(ATTEMPT_LIMIT);
+                let finished = timeout(limit, Box::pin(self.finish(flow, &record, &unfinished))).await;
                 self.release(&flow.id());
-                finished.map_err(too_slow).flatten()
+                finished.map_err(|_| too_slow(limit)).flatten()
             }
             _ => Ok(()),
         };
         let spread = timeout(ATTEMPT_LIMIT, self.context.spread_active_side(flow, &record)).await;
-        let copied_back = timeout(COPY_BACK_LIMIT, Box::pin(self.copy_back(flow))).await;
+        let copied_back = match self.awaits_copy_back(flow) {
+            Some(last) => {
+                timeout(self.context.scale(flow).apply(COPY_BACK_LIMIT), Box::pin(self.copy_back(flow, last)))
+                    .await
+            }
+            None => Ok(Ok(())),
+        };
         // A source that is still open matters most.
         finished?;
-        spread.map_err(too_slow)?.map_err(NotDone::not_yet)?;
+        spread.map_err(|_| too_slow(ATTEMPT_LIMIT))?.map_err(NotDone::not_yet)?;
         copied_back.map_err(|error| NotDone::at_cluster(&flow.source, &error))?
     }
 
@@ -121,8 +126,7 @@ impl FailoverOperations {
             if !record.is_away() || guarded.as_ref() == Some(&moved_by) {
                 return None;
             }
-            let report = self.context.control.intact_document(&flow.id(), &REPORT.with_id(moved_by))?;
-            operation = report.operation;
+            operation = self.context.reported_operation(&flow.id(), &moved_by)?;
         } else if operation.id != record.operation {
             return None;
         }

@@ -214,7 +214,7 @@ impl Steps {
         if !self.asked.flow_ran && role.has_unsent && (last.is_none() || opened.operation.is_empty()) {
             findings.note(format!("Strait could not check whether the earlier failover advanced the offsets far enough, because only {} stores them", flow.source));
         }
-        if self.asked.flow_ran || last.is_none_or(|report| report.operation.kind != OperationKind::Failover) {
+        if self.asked.flow_ran || last.is_none_or(|last| last.kind != OperationKind::Failover) {
             return Ok(());
         }
         let overlaps = jumping.iter().filter_map(|one| {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use strait_client::Cluster;
 use strait_replicator_core::state_record::State;
-use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
+use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::outcome::NotDone;
@@ -24,6 +24,26 @@ struct SharedView {
 }
 
 impl KnownState {
+    /// Keeps only producer ids, for a reader that lives long.
+    pub(super) fn of_producers() -> Self {
+        let view = || {
+            Arc::new(SharedView { view: Mutex::new((StateView::of_producers(), 0)), ..SharedView::default() })
+        };
+        Self { outside_transactions: view(), committed: view() }
+    }
+
+    /// Everything that was written to an open topic outside transactions before the call. It is an error if the topic is gone.
+    pub(super) async fn read_open(
+        &self,
+        topic: &StateTopic,
+    ) -> Result<MappedMutexGuard<'_, State>, StateError> {
+        let mut guard = self.outside_transactions.view.lock().await;
+        let (view, last_read) = &mut *guard;
+        *last_read = 0;
+        topic.catch_up(view, Isolation::OutsideTransactions).await?;
+        Ok(MutexGuard::map(guard, |(view, _)| &mut view.state))
+    }
+
     /// Everything that was written before the call, or nothing if the cluster has no state topic. Calls that wait together share one read.
     pub(super) async fn read(
         &self,

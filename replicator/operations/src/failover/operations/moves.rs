@@ -194,7 +194,7 @@ impl FailoverOperations {
                 (steps.connection(&flow.source).await?, steps.connection(&flow.target).await?);
             Leg::new(&self.context, flow, source, target)?.is_source_emptied().await
         };
-        matches!(timeout(LISTING_LIMIT, emptied).await, Ok(Ok(true)))
+        matches!(timeout(steps.scale().apply(LISTING_LIMIT), emptied).await, Ok(Ok(true)))
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {
@@ -206,15 +206,15 @@ impl FailoverOperations {
         }
     }
 
-    /// Begins a reverse if an unplanned move has left the flow's source behind. Both clusters must be up.
-    pub(super) async fn copy_back(&self, flow: &Flow) -> Result<(), NotDone> {
-        let id = flow.id();
-        let Some(last) = self
-            .stored(&id)
+    /// The last operation, if it is an unplanned move that has left the flow's source behind.
+    pub(super) fn awaits_copy_back(&self, flow: &Flow) -> Option<Operation> {
+        self.stored(&flow.id())
             .filter(|last| self.is_reverse_due(flow, last) || self.holds_opposite_flow(flow, last))
-        else {
-            return Ok(());
-        };
+    }
+
+    /// Begins a reverse after that operation. Both clusters must be up.
+    pub(super) async fn copy_back(&self, flow: &Flow, last: Operation) -> Result<(), NotDone> {
+        let id = flow.id();
         let steps = Steps::new(self.context.clone(), &last);
         if let Some(cluster_id) = steps.new_source_id().await? {
             return Err(NotDone::lasting(format!(
@@ -224,7 +224,11 @@ impl FailoverOperations {
         }
         // Nobody has asked for a reverse, so it runs only if the source may need a refill.
         if !self.is_reverse_due(flow, &last)
-            && matches!(timeout(COMPARISON_LIMIT, Box::pin(steps.is_source_intact())).await, Ok(Ok(true)))
+            && matches!(
+                timeout(self.context.scale(flow).apply(COMPARISON_LIMIT), Box::pin(steps.is_source_intact()))
+                    .await,
+                Ok(Ok(true))
+            )
         {
             let _storing = self.lock_stored(&id).await;
             self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;

@@ -7,39 +7,57 @@ use strait_client::Cluster;
 use strait_replicator_core::group::{ByPartition, Translated};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{Direction as Way, FlowHandle, StoredOffsets};
+use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::Mutex;
 
+use super::known_state::KnownState;
 use super::outcome::NotDone;
-use super::progress::Place;
+use super::progress::{Place, newest_source_id};
 
 /// Offsets, each with its partition.
 pub(super) type Asked = BTreeSet<(Place, i64)>;
 pub(super) type Answers = BTreeMap<(Place, i64), Translated>;
 
-/// The stored maps of both directions. They are read once in each step.
+/// The stored maps of both directions. They are looked up once in each step.
 #[derive(Default)]
-pub(super) struct OffsetMaps(Mutex<BTreeMap<String, Arc<StoredOffsets>>>);
+pub(super) struct OffsetMaps(Mutex<Maps>);
+
+/// By the id of their flow.
+#[derive(Default)]
+struct Maps {
+    current: BTreeMap<String, Arc<StoredOffsets>>,
+    /// Those of earlier steps. Their successors continue to read the state topic where these have stopped.
+    earlier: BTreeMap<String, Arc<StoredOffsets>>,
+}
 
 impl OffsetMaps {
     pub(super) async fn forget(&self) {
-        self.0.lock().await.clear();
+        let Maps { current, earlier } = &mut *self.0.lock().await;
+        earlier.append(current);
     }
 
-    /// The map of a flow, which is stored at `target`.
+    /// The map of a flow, which is stored at `target`, whose state is `known`.
     pub(super) async fn of(
         &self,
         flow: &Flow,
-        target: &Cluster,
+        (target, known): (&Cluster, &KnownState),
         running: Option<FlowHandle>,
     ) -> Result<OffsetMap, NotDone> {
         let (id, mut maps) = (flow.id(), self.0.lock().await);
-        if !maps.contains_key(&id) {
-            let found = StoredOffsets::find(&id, target)
-                .await
-                .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
-            maps.extend(found.map(|stored| (id.clone(), Arc::new(stored))));
+        if !maps.current.contains_key(&id) {
+            let source_id = newest_source_id(
+                &*known.read(target, &flow.target, Isolation::OutsideTransactions).await?,
+                &id,
+            );
+            if let Some(source_id) = source_id {
+                let earlier = maps.earlier.remove(&id);
+                let found = StoredOffsets::of_source(&id, source_id, target, earlier.as_deref())
+                    .await
+                    .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+                maps.current.extend(found.map(|stored| (id.clone(), Arc::new(stored))));
+            }
         }
-        let stored = maps.get(&id).cloned();
+        let stored = maps.current.get(&id).cloned();
         let recent = stored.as_deref().map(StoredOffsets::recent);
         Ok(OffsetMap { alias: flow.target.clone(), recent, stored, running })
     }

@@ -74,7 +74,10 @@ impl Steps {
         }?;
         if operation.closes_after(step) {
             // The closing step repeats whatever fails here, and reports the error.
-            drop(timeout(PREPARATION_LIMIT, Box::pin(self.prepare_move(findings))).await);
+            let prepared = async {
+                tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))
+            };
+            drop(timeout(self.scale().apply(PREPARATION_LIMIT), prepared).await);
         }
         Ok(done)
     }
@@ -87,6 +90,17 @@ impl Steps {
         producer_ids::use_up(&self.cluster(left.other()).await?, &needs.producer_id_blocks)
             .await
             .map_err(NotDone::not_yet)
+    }
+
+    /// Reads the positions and offset maps that the next steps need, so that those read only what is new while writes are closed.
+    async fn read_states(&self, direction: Direction) -> Result<(), NotDone> {
+        drop(self.leg(direction).await?.target_state().await?);
+        for direction in [direction, direction.opposite()] {
+            if let Some(map) = self.offset_map(direction).await?.stored() {
+                map.catch_up().await.map_err(NotDone::not_yet)?;
+            }
+        }
+        Ok(())
     }
 
     /// Reads and stores the ACLs of the side that clients leave, before closing that side changes them. Each part is done only once.
@@ -187,7 +201,9 @@ impl Steps {
         self.serve_clients(side).await?;
         age_limits::restore(self, side, findings).await?;
         if operation.kind == OperationKind::Failover && moves_clients {
-            let accounts = timeout(SHORT_LIMIT, self.accounts_without_source()).await;
+            // Producers no longer wait, so a large flow may take its time.
+            let scale = self.scale();
+            let accounts = timeout(scale.apply(SHORT_LIMIT), self.accounts_without_source()).await;
             findings.partitions.extend(accounts.ok().and_then(Result::ok).unwrap_or_default());
             // The accounts of recreated partitions are there already, and take precedence.
             findings
@@ -196,7 +212,7 @@ impl Steps {
             findings
                 .partitions
                 .dedup_by(|one, other| (&one.topic, one.partition) == (&other.topic, other.partition));
-            let checked = timeout(CHECK_LIMIT, self.note_unfinished_refill(findings)).await;
+            let checked = timeout(scale.apply(CHECK_LIMIT), self.note_unfinished_refill(findings)).await;
             if let Err(error) = checked.map_err(NotDone::not_yet).flatten() {
                 findings.note_gap(format!(
                     "Strait could not check whether the target was still being refilled: {error}"

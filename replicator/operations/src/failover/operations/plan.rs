@@ -105,10 +105,11 @@ impl FailoverOperations {
     async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
         let steps = Steps::new(self.context.clone(), operation);
         let warning = deleted_topics::warning(&steps);
-        let reason = match timeout(LISTING_LIMIT, Box::pin(warning)).await {
+        let limit = steps.scale().apply(LISTING_LIMIT);
+        let reason = match timeout(limit, Box::pin(warning)).await {
             Ok(Ok(warning)) => return warning,
             Ok(Err(error)) => error.reason,
-            Err(_) => format!("the clusters did not answer within {LISTING_LIMIT:?}"),
+            Err(_) => format!("the clusters did not answer within {limit:?}"),
         };
         Some(format!("it is not known whether the clusters have the same topics: {reason}"))
     }
@@ -214,7 +215,7 @@ impl FailoverOperations {
             ));
         }
         let reading = if asked.kind.leaves() == Side::Source { flow.to_owned() } else { reverse.flow.id() };
-        let status = self.context.status.flow(&reading).filter(|_| moving != TopicSet::ALL);
+        let status = self.context.status.summary(&reading).filter(|_| moving != TopicSet::ALL);
         if status.as_ref().is_some_and(|status| status.is_synced_elsewhere) {
             warnings.push(
                 "another instance syncs the groups, so this instance cannot tell which groups \

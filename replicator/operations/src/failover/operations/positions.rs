@@ -52,13 +52,13 @@ impl Steps {
         let was_copying = self.asked.reverse_ran
             && self.asked.kind.leaves() == Side::Target
             && last_finished(&self.context, &self.id)
-                .is_some_and(|last| last.operation.planned_steps().contains(&Step::RunReverse));
+                .is_some_and(|last| last.planned_steps().contains(&Step::RunReverse));
         // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
         let remote_starts = match kept.is_empty() || has_unsent {
             true => Offsets::new(),
             false => starts_at(&back.source, &back.flow.source, &kept).await?,
         };
-        let is_new_cluster = forward.stored().await?.is_empty();
+        let is_new_cluster = forward.stored_topics().await?.is_empty();
         let (mut copied_twice, mut records) = (Offsets::new(), Vec::new());
         for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys())) {
             let remote = (forward.remote_topic(&place.0), place.1);

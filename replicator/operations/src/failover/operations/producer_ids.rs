@@ -9,8 +9,6 @@ use strait_failover::producer_ids::{blocks_of, ids_to_use_up};
 use strait_wire::message::init_producer_id::InitProducerIdRequest;
 use tokio::time::{sleep, timeout};
 
-use super::progress::places_of;
-
 /// Producers are described for at most this many partitions.
 const MOST_PARTITIONS: usize = 2_000;
 /// A whole block of ids for each round trip.
@@ -22,8 +20,13 @@ const BLOCK_WAIT: Duration = Duration::from_millis(10);
 
 /// The blocks of producer ids that the producers of these topics hold.
 pub(super) async fn blocks_in_use(cluster: &Cluster, topics: &[String]) -> Result<BTreeSet<i64>, String> {
-    let mut places = places_of(cluster, topics).await;
-    places.truncate(MOST_PARTITIONS);
+    let places = {
+        let metadata = cluster.metadata().await;
+        let known = topics.iter().filter_map(|name| metadata.topics.get(name));
+        let places =
+            known.flat_map(|topic| topic.partitions.keys().map(|partition| (topic.name.clone(), *partition)));
+        Vec::from_iter(places.take(MOST_PARTITIONS))
+    };
     let described = cluster.describe_producers(&places).await.map_err(|error| error.to_string())?;
     let producers = described.into_iter().flat_map(|(_, producers)| producers.unwrap_or_default());
     Ok(blocks_of(producers.map(|producer| producer.producer_id)))

@@ -18,7 +18,7 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::is_source_emptied;
 use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
-use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::partition_reader::{PartitionReader, ReadAhead};
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 use strait_replicator_flow::state_topic::StateTopic;
 use strait_replicator_flow::status::LedgerEntry;
@@ -44,6 +44,9 @@ pub(in crate::failover) struct Leg {
     leftovers: Leftovers,
     source_state: KnownState,
     target_state: KnownState,
+    /// The readers of each cluster use these answers.
+    pub(super) source_ahead: ReadAhead,
+    pub(super) target_ahead: ReadAhead,
 }
 
 impl Leg {
@@ -62,6 +65,8 @@ impl Leg {
             selection,
             source_state: KnownState::default(),
             target_state: KnownState::default(),
+            source_ahead: ReadAhead::default(),
+            target_ahead: ReadAhead::default(),
         })
     }
 
@@ -76,7 +81,7 @@ impl Leg {
     }
 
     pub(super) fn source_reader(&self, (topic, partition): &Place) -> PartitionReader {
-        PartitionReader::new(self.source.clone(), topic.clone(), *partition)
+        PartitionReader::new(self.source.clone(), topic.clone(), *partition).using(&self.source_ahead)
     }
 
     /// Reads only the records that the flow copies, in the form in which [`Self::target_reader`] reads their copies.
@@ -87,7 +92,27 @@ impl Leg {
     /// Reads the remote partition of a partition of the source.
     pub(super) fn target_reader(&self, (topic, partition): &Place) -> PartitionReader {
         PartitionReader::new(self.target.clone(), self.remote_topic(topic), *partition)
+            .using(&self.target_ahead)
             .without_schema_ids(&self.flow.record_rules(topic))
+    }
+
+    /// As [`read_each`], for reads of the source that begin at these offsets. Their first requests are sent together.
+    pub(super) async fn read_each_from<R, F: Future<Output = Result<R, NotDone>>>(
+        &self,
+        isolation: IsolationLevel,
+        offsets: Offsets,
+        at_once: usize,
+        mut read: impl FnMut((Place, i64)) -> F,
+    ) -> Result<Vec<R>, NotDone> {
+        let (offsets, mut results) = (Vec::from_iter(offsets), Vec::new());
+        for some in offsets.chunks(ReadAhead::PARTITIONS) {
+            self.source_ahead.load(&self.source, isolation, some).await;
+            let found: Result<Vec<R>, NotDone> =
+                stream::iter(some.to_vec()).map(&mut read).buffered(at_once).try_collect().await;
+            self.source_ahead.clear();
+            results.extend(found?);
+        }
+        Ok(results)
     }
 
     /// The target's state topic, with what was committed in transactions.
@@ -169,7 +194,7 @@ impl Leg {
         let sizes =
             Offsets::from_iter(ranges.iter().map(|(place, first, last)| (place.clone(), last - first + 1)));
         let (id, at_ms) = (self.flow.id(), unix_ms());
-        let status = context.status.flow(&id);
+        let status = context.status.summary(&id);
         let listed = status.iter().flat_map(|status| status.ledger());
         let listed = BTreeSet::from_iter(
             listed.map(|one| ((one.topic.clone(), one.partition), one.first_offset, one.last_offset)),
@@ -192,7 +217,13 @@ impl Leg {
 
     /// Topics of applications that the flow copies.
     pub(super) async fn topics(&self) -> Result<Vec<String>, NotDone> {
-        let metadata = self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
+        self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
+        self.listed_topics().await
+    }
+
+    /// The same as the source has listed them last.
+    pub(super) async fn listed_topics(&self) -> Result<Vec<String>, NotDone> {
+        let metadata = self.source.metadata().await;
         let mut topics = application_topics(&self.selection, &metadata);
         if !self.leftovers.is_empty() {
             let at_target = self
@@ -213,12 +244,15 @@ impl Leg {
     /// Why [`Self::topics`] lacks a topic that the flow has copied, if it does. No count of records is complete then.
     pub(super) async fn hidden_topic(&self) -> Result<Option<String>, NotDone> {
         let at_source = &self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
+        let stored = self.stored_topics().await?;
+        if stored.iter().all(|topic| at_source.topics.get(topic).is_some_and(|listed| listed.error.is_ok())) {
+            return Ok(None);
+        }
         let at_target = &self
             .target
             .refresh(None)
             .await
             .map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
-        let stored = self.stored().await?;
         let search = HiddenTopicSearch {
             flow: &self.flow,
             selection: &self.selection,
@@ -226,7 +260,7 @@ impl Leg {
             at_source,
             at_target,
         };
-        let hidden = search.among(stored.keys().map(|(topic, _)| topic.as_str()).collect()).await;
+        let hidden = search.among(stored.iter().map(String::as_str).collect()).await;
         let hidden = hidden.map_err(|error| self.source_failed(&error))?;
         Ok(hidden
             .first()
@@ -254,9 +288,7 @@ impl Leg {
 
     /// What is copied of each partition: what this daemon copies as it knows it, all else as it is stored.
     pub(super) async fn positions(&self, context: &FailoverContext) -> Result<Offsets, NotDone> {
-        let stored = self.stored().await?.into_iter();
-        let mut positions: Offsets =
-            stored.map(|(place, position)| (place, position.source_offset)).collect();
+        let mut positions = self.stored_as(|position| position.source_offset).await?;
         let status = context.status.flow(&self.flow.id());
         // What a paused flow shows may be older than a position that an operation has stored.
         let shown = status.into_iter().flat_map(|status| status.partitions);
@@ -271,39 +303,79 @@ impl Leg {
 
     /// Positions as the state topic has them, also those that were committed with their records.
     pub(super) async fn stored(&self) -> Result<BTreeMap<Place, StoredPosition>, NotDone> {
-        Ok(self
-            .positions_in(&*self.target_state().await?, self.source.cluster_id().filter(|id| !id.is_empty())))
+        self.stored_as(|position| position.clone()).await
+    }
+
+    /// A part of each of these positions, which takes less time and memory.
+    pub(super) async fn stored_as<T>(
+        &self,
+        part: fn(&StoredPosition) -> T,
+    ) -> Result<BTreeMap<Place, T>, NotDone> {
+        let state = self.target_state().await?;
+        let positions = self.positions_in(&state, self.reported_source_id());
+        Ok(positions
+            .map(|(topic, partition, position)| ((topic.to_owned(), partition), part(position)))
+            .collect())
+    }
+
+    /// The topics that have one of these positions.
+    pub(super) async fn stored_topics(&self) -> Result<BTreeSet<String>, NotDone> {
+        let state = self.target_state().await?;
+        let mut topics =
+            Vec::from_iter(self.positions_in(&state, self.reported_source_id()).map(|(topic, ..)| topic));
+        topics.dedup();
+        Ok(topics.into_iter().map(str::to_owned).collect())
+    }
+
+    fn reported_source_id(&self) -> Option<String> {
+        self.source.cluster_id().filter(|id| !id.is_empty())
     }
 
     /// The same for the source that the flow last copied from, even if that cluster was rebuilt since.
     pub(super) async fn newest_stored(&self) -> Result<BTreeMap<Place, StoredPosition>, NotDone> {
         let state = self.target_state().await?;
-        Ok(self.positions_in(&state, newest_source_id(&state, &self.flow.id())))
+        let positions = self.positions_in(&state, newest_source_id(&state, &self.flow.id()));
+        Ok(positions
+            .map(|(topic, partition, position)| ((topic.to_owned(), partition), position.clone()))
+            .collect())
     }
 
-    fn positions_in(&self, state: &State, source_id: Option<String>) -> BTreeMap<Place, StoredPosition> {
-        let id = self.flow.id();
-        let of_flow = state.iter().filter_map(|(key, value)| match (key, value) {
+    fn positions_in<'a>(
+        &'a self,
+        state: &'a State,
+        source_id: Option<String>,
+    ) -> impl Iterator<Item = (&'a str, i32, &'a StoredPosition)> {
+        // The positions of a topic follow each other, so the patterns are matched once for each topic.
+        let (id, mut last) = (self.flow.id(), ("", false));
+        state.iter().filter_map(move |(key, value)| match (key, value) {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
-                if *flow == id
-                    && source_id.as_ref().is_none_or(|id| id == source_cluster_id)
-                    && self.selection.moves(topic) =>
+                if *flow == id && source_id.as_ref().is_none_or(|id| id == source_cluster_id) =>
             {
-                Some(((topic.clone(), *partition), position.clone()))
+                if last.0 != topic.as_str() {
+                    last = (topic.as_str(), self.selection.moves(topic));
+                }
+                last.1.then_some((last.0, *partition, position))
             }
             _ => None,
-        });
-        of_flow.collect()
+        })
     }
 
-    /// Records of the source's applications that are at the target although a stored position is before them, as after a kill.
-    pub(super) async fn copied_beyond(
-        &self,
-        (topic, partition): &(String, i32),
-        stored: &StoredPosition,
-    ) -> Result<i64, NotDone> {
+    /// For each partition, the records of the source's applications that are at the target although a stored position is before them, as
+    /// after a kill.
+    pub(super) async fn copied_beyond(&self, stored: &[(Place, StoredPosition)]) -> Result<Offsets, NotDone> {
+        let mut counts = Offsets::from_iter(stored.iter().map(|(place, _)| (place.clone(), 0)));
+        if stored.is_empty() {
+            return Ok(counts);
+        }
         let origin_cluster_id = self.source_id().await?;
-        let position = Position::from_stored(stored, std::slice::from_ref(&origin_cluster_id));
+        let (mut places, mut asked) = (Vec::new(), Vec::new());
+        for (place, position) in stored {
+            let position = Position::from_stored(position, std::slice::from_ref(&origin_cluster_id));
+            if !position.sequences.is_empty() {
+                asked.push(((self.remote_topic(&place.0), place.1), position));
+                places.push(place.clone());
+            }
+        }
         let key = Key::Producer { flow: self.flow.id(), origin_cluster_id, transactional: false };
         let producer = match self
             .target_state
@@ -311,14 +383,22 @@ impl Leg {
             .await?
             .get(&key)
         {
-            Some(&Value::Producer { producer_id, producer_epoch, .. }) if !position.sequences.is_empty() => {
+            Some(&Value::Producer { producer_id, producer_epoch, .. }) => {
                 Identity { producer_id, producer_epoch }
             }
-            _ => return Ok(0),
+            _ => return Ok(counts),
         };
-        let remote = self.remote_topic(topic);
-        let counted = records_beyond(&self.target, (remote, *partition), producer, &position).await;
-        counted.map_err(|error| NotDone::not_yet(format!("{}: {error}", self.flow.target)))
+        // Within a request, the logs of producers that the leader has forgotten are searched one after the other.
+        let size = asked.len().div_ceil(READ_AT_ONCE).clamp(1, ReadAhead::PARTITIONS);
+        let requests = Vec::from_iter(asked.chunks(size).map(<[_]>::to_vec));
+        let counted = read_each(requests, |some| async move {
+            records_beyond(&self.target, producer, &some)
+                .await
+                .map_err(|error| NotDone::at_cluster(&self.flow.target, &error))
+        });
+        let counted = counted.await?.concat();
+        counts.extend(places.into_iter().zip(counted));
+        Ok(counts)
     }
 
     /// What records of the state topic call the source.
@@ -373,11 +453,11 @@ impl Leg {
     /// A position in a log that the source has lost says nothing about the records that the source has now.
     pub(super) async fn check_source_kept_log(&self, ends: &Offsets) -> Result<(), NotDone> {
         let metadata = self.source.metadata().await;
-        let outdated = self.stored().await?.into_iter().filter_map(|(place, position)| {
-            let (end, ids) =
-                (*ends.get(&place)?, [metadata.topics.get(&place.0)?.id, position.source_topic_id]);
+        let stored = self.stored_as(|position| (position.source_topic_id, position.source_offset)).await?;
+        let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset))| {
+            let (end, ids) = (*ends.get(&place)?, [metadata.topics.get(&place.0)?.id, topic_id]);
             let is_recreated = ids[0] != ids[1] && !ids.contains(&Uuid::ZERO);
-            (end > 0 && (is_recreated || position.source_offset > end)).then_some((place, end))
+            (end > 0 && (is_recreated || offset > end)).then_some((place, end))
         });
         let outdated: Offsets = outdated.collect();
         if outdated.is_empty() {
@@ -396,17 +476,16 @@ impl Leg {
         let id = self.flow.id();
         let at_source = self.source.metadata().await;
         // Another daemon may copy some partitions, and only their stored positions are known here.
-        let stored = self.stored().await?.into_iter().filter(|((topic, _), position)| {
-            at_source.topics.get(topic).is_some_and(|topic| topic.id == position.source_topic_id)
-        });
+        let stored = self.stored_as(|position| (position.source_topic_id, position.target_offset)).await?;
+        let stored = stored
+            .into_iter()
+            .filter(|((topic, _), (id, _))| at_source.topics.get(topic).is_some_and(|topic| topic.id == *id));
         let mut written: Offsets = stored
-            .map(|((topic, partition), position)| {
-                ((self.remote_topic(&topic), partition), position.target_offset)
-            })
+            .map(|((topic, partition), (_, offset))| ((self.remote_topic(&topic), partition), offset))
             .collect();
-        let is_moving = |topic: &str| at_source.topics.contains_key(topic) && self.selection.moves(topic);
+        let moving = BTreeSet::from_iter(at_source.topics.keys().filter(|topic| self.selection.moves(topic)));
         let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
-        let shown = shown.filter(|one| one.state != StateName::Paused && is_moving(&one.topic));
+        let shown = shown.filter(|one| one.state != StateName::Paused && moving.contains(&one.topic));
         written.extend(shown.filter_map(|one| Some(((one.remote_topic, one.partition), one.target_offset?))));
         let topics = Vec::from_iter(BTreeSet::from_iter(written.keys().map(|(topic, _)| topic.clone())));
         self.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
@@ -433,17 +512,22 @@ impl Leg {
 
     /// Producers that flows write to the source with: what they wrote came from elsewhere.
     pub(super) async fn producers_at_source(&self) -> Result<BTreeSet<i64>, NotDone> {
-        let state = self.source_state().await?;
-        let producers = state.iter().filter_map(|(_, value)| match value {
-            Value::Producer { producer_id, .. } => Some(*producer_id),
-            _ => None,
-        });
-        Ok(producers.collect())
+        Ok(producers_in(&*self.source_state().await?))
     }
 
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {
         NotDone::at_cluster(&self.flow.source, error)
     }
+}
+
+/// The producer ids that flows have published. Their keys come before all others.
+pub(super) fn producers_in(state: &State) -> BTreeSet<i64> {
+    let published = state.iter().take_while(|(key, _)| matches!(key, Key::Producer { .. }));
+    let producers = published.filter_map(|(_, value)| match value {
+        Value::Producer { producer_id, .. } => Some(*producer_id),
+        _ => None,
+    });
+    producers.collect()
 }
 
 /// These topics of a flow's source, by their names at its target.
@@ -568,6 +652,15 @@ pub(super) fn named(offsets: &Offsets) -> String {
     match offsets.len().saturating_sub(SHOWN) {
         0 => shown,
         more => format!("{shown} and {more} more"),
+    }
+}
+
+/// Some of many names or reasons, for a person.
+pub(super) fn listed(all: &[String]) -> String {
+    const SHOWN: usize = 20;
+    match all.split_at_checked(SHOWN) {
+        Some((shown, more)) if !more.is_empty() => format!("{} and {} more", shown.join(", "), more.len()),
+        _ => all.join(", "),
     }
 }
 

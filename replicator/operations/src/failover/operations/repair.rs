@@ -11,6 +11,7 @@ use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::flow::Leftovers;
+use strait_replicator_flow::partition_reader::ReadAhead;
 use strait_replicator_flow::state_topic::Isolation;
 
 use super::damage_search::Search;
@@ -106,7 +107,7 @@ impl Steps {
         };
         let (mut source, leftovers) =
             (SourceSurvey::default(), self.context.leftovers(&leg.flow.reversed())?);
-        source.is_unknown_cluster = leg.stored().await?.is_empty();
+        source.is_unknown_cluster = leg.stored_topics().await?.is_empty();
         source.keeps_moved_topic = positions.iter().any(|(place, at)| is_intact(place, at));
         source.keeps_any_topic = newest_positions(&*leg.target_state().await?, &self.id)
             .any(|(place, at)| leg.selection().is_of_applications(&place.0) && is_intact(&place, at));
@@ -116,17 +117,29 @@ impl Steps {
             && leg.is_source_emptied().await?;
         let is_rebuilt = source.is_rebuilt();
         let recreated = &self.recreated_topics().await?;
-        let found = read_each(positions, |(place, position)| async move {
-            let mut survey = Survey::default();
-            (survey.is_same_topic, survey.end) = (is_intact(&place, &position), ends.get(&place).copied());
-            survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
-            let need = survey.need(is_rebuilt);
-            let Some(damage) = search.damage(&place, &position, need).await? else { return Ok(None) };
-            let is_of_target =
-                need != Need::Everything && search.is_loss_of_target(&place, &position, damage).await?;
-            Ok(Some((place, damage, is_of_target.then_some(position.source_offset - 1))))
-        })
-        .await?;
+        let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
+        for some in positions.chunks(ReadAhead::PARTITIONS) {
+            let beyond = &if is_rebuilt { Offsets::new() } else { search.read_ahead(some).await };
+            let searched = read_each(some.to_vec(), |(place, position)| async move {
+                let mut survey = Survey::default();
+                (survey.is_same_topic, survey.end) =
+                    (is_intact(&place, &position), ends.get(&place).copied());
+                survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
+                let need = survey.need(is_rebuilt);
+                let Some(damage) =
+                    search.damage(&place, &position, need, beyond.get(&place).copied()).await?
+                else {
+                    return Ok(None);
+                };
+                let is_of_target =
+                    need != Need::Everything && search.is_loss_of_target(&place, &position, damage).await?;
+                Ok(Some((place, damage, is_of_target.then_some(position.source_offset - 1))))
+            })
+            .await;
+            leg.source_ahead.clear();
+            leg.target_ahead.clear();
+            found.extend(searched?);
+        }
         let (mut damages, mut lost_at_target) = (Vec::new(), Vec::new());
         for (place, damage, last_lost_at_target) in found.into_iter().flatten() {
             match last_lost_at_target {

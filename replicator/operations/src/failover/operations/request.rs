@@ -317,11 +317,10 @@ impl FailoverOperations {
     pub(super) async fn copied_topics(&self, flow: &Flow) -> Result<CopiedTopics, OperationError> {
         let reading = Operation::new(&flow.id(), OperationKind::Reverse, Options::default(), 0);
         let (steps, whole) = (Steps::new(self.context.clone(), &reading), with_moved_topics(flow.clone()));
-        match timeout(TOPICS_LIMIT, steps.copied_by(&whole)).await {
+        let limit = self.context.scale(flow).apply(TOPICS_LIMIT);
+        match timeout(limit, steps.copied_by(&whole)).await {
             Ok(copied) => copied.map_err(|error| OperationError::Target(error.to_string())),
-            Err(_) => {
-                Err(OperationError::Target(format!("{} did not answer within {TOPICS_LIMIT:?}", flow.target)))
-            }
+            Err(_) => Err(OperationError::Target(format!("{} did not answer within {limit:?}", flow.target))),
         }
     }
 

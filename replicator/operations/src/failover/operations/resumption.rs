@@ -11,7 +11,7 @@ use strait_replicator_core::state_record::{State, StoredPosition};
 use strait_replicator_core::topic_partition::TopicPartition;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, read_each, starts_at};
+use super::progress::{Leg, Offsets, Place, read_each, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
 use crate::failover::records::first_in;
@@ -41,8 +41,16 @@ pub(super) async fn pass_returned(
         let unsent = UnsentRange::new(position.source_offset..returned.start, log_start, ledger);
         Some((Resting { place, position, unsent }, passed))
     }));
+    let uncertain = Vec::from_iter(
+        partitions
+            .iter()
+            .map(|(resting, _)| resting)
+            .filter(|resting| !resting.unsent.is_empty() && !resting.must_stop(leg))
+            .map(|resting| (resting.place.clone(), resting.position.clone())),
+    );
+    let beyond = &leg.copied_beyond(&uncertain).await?;
     let checked = read_each(partitions, |(resting, passed)| async move {
-        Ok::<_, NotDone>(resting.is_settled(leg).await?.then_some((resting, passed)))
+        Ok::<_, NotDone>(resting.is_settled(leg, beyond).await?.then_some((resting, passed)))
     })
     .await?;
     let (mut records, mut losses) = (Vec::new(), Vec::new());
@@ -66,14 +74,18 @@ struct Resting {
 }
 
 impl Resting {
+    fn must_stop(&self, leg: &Leg) -> bool {
+        self.unsent.has_expired() && leg.flow.stops_at_retention_gap(&self.place.0)
+    }
+
     /// Whether every record before the returned range was copied, dropped on purpose, or deleted.
-    async fn is_settled(&self, leg: &Leg) -> Result<bool, NotDone> {
+    async fn is_settled(&self, leg: &Leg, copied_beyond: &Offsets) -> Result<bool, NotDone> {
         if self.unsent.is_empty() {
             return Ok(true);
         }
-        let must_stop = self.unsent.has_expired() && leg.flow.stops_at_retention_gap(&self.place.0);
+
         // Only the flow can count off the records that a killed daemon has copied beyond the position.
-        if must_stop || leg.copied_beyond(&self.place, &self.position).await? > 0 {
+        if self.must_stop(leg) || copied_beyond[&self.place] > 0 {
             return Ok(false);
         }
         let (mut reader, mut left) = (leg.copied_reader(&self.place), self.unsent.kept());

@@ -5,8 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
-use strait_client::IsolationLevel;
+use strait_client::{IsolationLevel, Metadata};
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::returned_range::{CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
@@ -20,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, places_of, read_each, selection_of, starts_at};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, places_of, read_each, selection_of, starts_at};
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
@@ -34,6 +33,8 @@ const RANGES: &Document<Stored> = &Document::new("returned-ranges");
 /// The pause between two rounds grows with the size of the document that they write.
 const INTERVAL: Duration = Duration::from_secs(10);
 const INTERVAL_PER_PARTITION: Duration = Duration::from_millis(10);
+/// A round of a large flow reads all of its positions, even if it finds no range. This grows with the flow, and is added to the pause.
+const INTERVAL_OF_LARGE_FLOW: Duration = Duration::from_secs(40);
 /// A round reads one partition for at most this long, and the next round continues there.
 const READING_LIMIT: Duration = Duration::from_secs(10);
 const ROUND_LIMIT: Duration = Duration::from_secs(30 * 60);
@@ -46,6 +47,8 @@ struct Ranges<'a> {
     partitions: BTreeMap<Place, (ReturnedRange, CopyEnd)>,
     /// The producer ids whose batches the flow drops.
     returning: Arc<BTreeSet<i64>>,
+    /// Has the ids of the topics that the ranges describe.
+    metadata: Arc<Metadata>,
 }
 
 impl<'a> Ranges<'a> {
@@ -80,7 +83,7 @@ impl<'a> Ranges<'a> {
         // A flow publishes its producer id before it writes, so this is read after its positions.
         let returning =
             OtherWriters::of(&route, &*leg.source_state().await?, &*leg.target_state().await?).at_source;
-        Ok(Self { leg, partitions, returning: Arc::new(returning) })
+        Ok(Self { leg, partitions, returning: Arc::new(returning), metadata })
     }
 
     /// Reads the records that the flow would copy.
@@ -91,7 +94,8 @@ impl<'a> Ranges<'a> {
         } else {
             reader
         };
-        let leader = reader.known_leader().await;
+        let topic_id = self.metadata.topics.get(&place.0).map(|topic| topic.id);
+        let leader = reader.known_leader().await.filter(|leader| Some(leader.topic_id) == topic_id);
         Ok((
             reader,
             leader.ok_or_else(|| NotDone::not_yet(format!("{}-{} has no leader", place.0, place.1)))?,
@@ -102,36 +106,50 @@ impl<'a> Ranges<'a> {
     async fn examine(&mut self) -> Result<(), NotDone> {
         let behind = self.partitions.iter().filter(|(_, (range, end))| range.offsets().end < end.offset);
         let behind = Vec::from_iter(behind.map(|(place, _)| place.clone()));
-        let (starts, this) = (starts_at(&self.leg.source, &self.leg.flow.source, &behind).await?, &*self);
-        let examined = read_each(starts, |(place, start)| async move {
-            let Some((mut range, end)) = this.partitions.get(&place).copied() else { return Ok(None) };
-            if start > range.offsets().end {
-                range = ReturnedRange::at(start);
-            }
-            let ((reader, leader), began) = (this.reader(&place).await?, Instant::now());
-            while range.offsets().end < end.offset && began.elapsed() < READING_LIMIT {
-                let (before, batches) =
-                    (range, reader.batches(&leader, range.offsets().end).await.map_err(NotDone::not_yet)?);
-                for batch in batches.iter().take_while(|batch| batch.next_offset <= end.offset) {
-                    range.extend_by_log(
-                        batch.next_offset,
-                        batch.records.last().map(|record| record.offset),
-                        end,
-                    );
-                }
-                if range == before {
-                    break;
-                }
-            }
-            Ok(Some((place, (range, end))))
-        })
-        .await?;
+        let (mut unread, this) = (starts_at(&self.leg.source, &self.leg.flow.source, &behind).await?, &*self);
+        for (place, start) in &mut unread {
+            *start = this.partitions.get(place).map_or(*start, |(range, _)| range.offsets().end.max(*start));
+        }
+        let examined = this
+            .leg
+            .read_each_from(
+                this.leg.flow.isolation.into(),
+                unread,
+                READ_AT_ONCE,
+                |(place, start)| async move {
+                    let Some((mut range, end)) = this.partitions.get(&place).copied() else {
+                        return Ok(None);
+                    };
+                    if start > range.offsets().end {
+                        range = ReturnedRange::at(start);
+                    }
+                    let ((reader, leader), began) = (this.reader(&place).await?, Instant::now());
+                    while range.offsets().end < end.offset && began.elapsed() < READING_LIMIT {
+                        let (before, batches) = (
+                            range,
+                            reader.batches(&leader, range.offsets().end).await.map_err(NotDone::not_yet)?,
+                        );
+                        for batch in batches.iter().take_while(|batch| batch.next_offset <= end.offset) {
+                            range.extend_by_log(
+                                batch.next_offset,
+                                batch.records.last().map(|record| record.offset),
+                                end,
+                            );
+                        }
+                        if range == before {
+                            break;
+                        }
+                    }
+                    Ok(Some((place, (range, end))))
+                },
+            )
+            .await?;
         self.partitions.extend(examined.into_iter().flatten());
         Ok(())
     }
 
     async fn store(&self, context: &FailoverContext) -> Result<(), NotDone> {
-        let (flow, metadata, mut ranges) = (&self.leg.flow, self.leg.source.metadata().await, Stored::new());
+        let (flow, metadata, mut ranges) = (&self.leg.flow, &self.metadata, Stored::new());
         for ((name, partition), (range, _)) in &self.partitions {
             let Some(topic) = metadata.topics.get(name) else { continue };
             ranges
@@ -177,19 +195,31 @@ pub(super) async fn confirmed(
         ranges.partitions.iter().map(|(place, (range, _))| (place.clone(), range.offsets())),
     );
     found.retain(|_, offsets| !offsets.is_empty());
-    let starts = &starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(found.keys().cloned())).await?;
-    let probed = stream::iter(found).map(|(place, offsets)| async move {
-        if starts.get(&place) < Some(&offsets.end) {
-            let (reader, leader) = ranges.reader(&place).await?;
-            let last = reader.batch_at(&leader, offsets.end - 1).await.map_err(NotDone::not_yet)?;
-            if last.is_none_or(|batch| batch.records.iter().any(|record| record.offset < offsets.end)) {
-                return Ok(None);
-            }
-        }
-        Ok::<_, NotDone>(Some((place, offsets)))
-    });
-    let probed: Vec<_> = probed.buffer_unordered(PROBED_AT_ONCE).try_collect().await?;
-    Ok(probed.into_iter().flatten().collect())
+    let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(found.keys().cloned())).await?;
+    let last_offsets = Offsets::from_iter(
+        found
+            .iter()
+            .filter(|(place, offsets)| starts.get(*place) < Some(&offsets.end))
+            .map(|(place, offsets)| (place.clone(), offsets.end - 1)),
+    );
+    let refuted = leg
+        .read_each_from(
+            leg.flow.isolation.into(),
+            last_offsets,
+            PROBED_AT_ONCE,
+            |(place, last_offset)| async move {
+                let (reader, leader) = ranges.reader(&place).await?;
+                let last = reader.batch_at(&leader, last_offset).await.map_err(NotDone::not_yet)?;
+                Ok(last
+                    .is_none_or(|batch| batch.records.iter().any(|record| record.offset <= last_offset))
+                    .then_some(place))
+            },
+        )
+        .await?;
+    for place in refuted.into_iter().flatten() {
+        found.remove(&place);
+    }
+    Ok(found)
 }
 
 /// Only the opposite flow's map says where copies without a producer id begin. A range in which an application is seen to have written is left out.
@@ -278,7 +308,9 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                     // Ranges name their topic's id, so a rebuilt cluster does no harm.
                     Steps::watching(context.clone(), &configured, &topics)
                 });
-            match timeout(ROUND_LIMIT, Box::pin(round(&steps, direction)))
+            let scale = context.scale(writer);
+            pause += scale.extra(INTERVAL_OF_LARGE_FLOW);
+            match timeout(scale.apply(ROUND_LIMIT), Box::pin(round(&steps, direction)))
                 .await
                 .map_err(NotDone::not_yet)
                 .flatten()
@@ -286,6 +318,9 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                 Ok(partitions) => {
                     pause += INTERVAL_PER_PARTITION * u32::try_from(partitions).unwrap_or(u32::MAX);
                     failures.remove(&id);
+                    if scale.is_large() {
+                        steps.forget_states();
+                    }
                     watched.insert((id, role.generation), steps);
                 }
                 // The next round connects again.

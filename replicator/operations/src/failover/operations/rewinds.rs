@@ -43,7 +43,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             if flow.paused || context.is_away(&flow.source) || context.is_away(&flow.target) {
                 continue;
             }
-            let Some(found) = context.status.flow(&id).as_ref().and_then(rewinds_of) else { continue };
+            let Some(found) = context.status.summary(&id).as_ref().and_then(rewinds_of) else { continue };
             if context.control.document(&id, REWINDS).is_ok_and(|stored| stored.unwrap_or_default() == found)
             {
                 continue;

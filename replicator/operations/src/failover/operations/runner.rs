@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use strait_failover::operation::{Next, Operation, OperationKind, Side, Step};
 use strait_failover::report::Findings;
+use strait_failover::scale::Scale;
 use strait_replicator_flow::clock::unix_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
@@ -177,7 +178,10 @@ impl Runner {
 
     /// Tries a step until it is done, its deadline passes, or somebody aborts the operation.
     async fn attempt(&mut self, lease: &Lease, step: Step) -> Result<Attempts, Stopped> {
-        let (limit, attempt_limit) = self.limits(step);
+        let scale = self.steps.scale();
+        let (limit, attempt_limit) = self.limits(step, scale);
+        // Each attempt lists the topics again, which must not slow down the start that it waits for.
+        let pause = if starts_flow(step) { scale.apply(RETRY_INTERVAL) } else { RETRY_INTERVAL };
         let (mut progressed_at, mut reached) = (Instant::now(), 0);
         loop {
             let found_before = self.findings.clone();
@@ -200,7 +204,7 @@ impl Runner {
                 self.operation.waits_for = reason;
                 self.keep(lease).await?;
             }
-            sleep(RETRY_INTERVAL).await;
+            sleep(pause).await;
         }
     }
 
@@ -225,15 +229,18 @@ impl Runner {
     }
 
     /// The time that a step may take without progress, and the time that one attempt may take.
-    fn limits(&self, step: Step) -> (Duration, Duration) {
+    fn limits(&self, step: Step, scale: Scale) -> (Duration, Duration) {
         let Operation { options, kind, is_drill, .. } = &self.operation;
         let limit = Duration::from_millis(options.step_timeout_ms);
+        let limit = if starts_flow(step) { scale.apply(limit) } else { limit };
         match step {
             Step::CommitGroups | Step::PauseFlow if *kind == OperationKind::Failover && !is_drill => {
                 (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
             }
-            Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => (limit, READING_LIMIT),
-            _ => (limit, limit + Duration::from_millis(options.quiet_ms) + GRACE),
+            Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => {
+                (limit, scale.apply(READING_LIMIT))
+            }
+            _ => (limit, limit + Duration::from_millis(options.quiet_ms) + scale.apply(GRACE)),
         }
     }
 
@@ -279,6 +286,11 @@ impl Runner {
         }
         Ok(context.control.write_document(&operation.flow, OPERATION, operation).await?)
     }
+}
+
+/// A flow that starts shows no progress until it has found the position of every partition.
+fn starts_flow(step: Step) -> bool {
+    matches!(step, Step::RunFlow | Step::RunReverse)
 }
 
 /// Why somebody wants the operation aborted, if that is still possible.

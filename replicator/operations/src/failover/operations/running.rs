@@ -453,18 +453,25 @@ impl Steps {
 
     /// Whether a flow runs, and is not shown as copying only because a partition waits for a person.
     fn has_stopped_partition(&self, id: &str) -> bool {
-        self.context.status.flow(id).is_some_and(|status| {
+        let has_diverged = || {
+            self.context.status.flow(id).is_some_and(|status| {
+                status.partitions.iter().any(|partition| partition.state == StateName::Diverged)
+            })
+        };
+        self.context.status.summary(id).is_some_and(|status| {
             STOPPED.contains(&status.state)
-                && (status.errors.iter().any(|error| error.subject == Subject::Partition)
-                    || status.partitions.iter().any(|partition| partition.state == StateName::Diverged))
+                && (status.errors.iter().any(|error| error.subject == Subject::Partition) || has_diverged())
         })
     }
 
     /// Waits until a flow copies. A flow without topics and a worker whose own shards are empty stay `waiting`, and a daemon can
     /// stay `fenced`, so there the owners of the shards count.
     async fn await_copying(&self, id: &str, writes_to: Side) -> Result<(), NotDone> {
-        let status =
-            self.context.status.flow(id).ok_or_else(|| NotDone::not_yet(format!("{id} has not started")))?;
+        let status = self
+            .context
+            .status
+            .summary(id)
+            .ok_or_else(|| NotDone::not_yet(format!("{id} has not started")))?;
         if COPYING.contains(&status.state) {
             return Ok(());
         }

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::outcome::{Done, NotDone, Tried, counted};
 use super::steps::Steps;
 use crate::control::Document;
-use crate::failover::reports::REPORT;
+
 use crate::failover::way_back::with_moved_topics;
 
 const LEFTOVERS: &Document<SchemaLeftovers> = &Document::new(SchemaLeftovers::DOCUMENT);
@@ -103,9 +103,11 @@ impl Steps {
         let Some(back) = self.registries_of(&self.reverse_for(&flow).await?.flow)? else { return Ok(()) };
         let is_failover = self.asked.kind == OperationKind::Failover;
         // A failover may not know the earlier reports, which the source stores.
-        let earlier = self.context.reports(&flow.reversed().id(), REPORT);
-        let may_have_been_lost =
-            is_failover || earlier.iter().any(|report| report.operation.kind == OperationKind::Failover);
+        let may_have_been_lost = is_failover
+            || self
+                .context
+                .reported_operations(&flow.reversed().id())
+                .any(|earlier| earlier.kind == OperationKind::Failover);
         let leftovers = find_leftovers(&forward, &back, is_failover, may_have_been_lost)
             .await
             .map_err(NotDone::not_yet)?;

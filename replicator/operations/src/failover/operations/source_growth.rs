@@ -116,6 +116,7 @@ impl SourceGrowth {
             self.flows().entry(id).or_default().is_interrupted = true;
             return 0;
         }
+        let clusters = clusters.scaled(context.scale(flow));
         let asked = clusters.ask(&flow.source, |source| high_watermarks(source, flow, lists_topics)).await;
         let Ok((topics, answers)) = asked else { return 0 };
         let (now_ms, partitions) = (unix_ms(), answers.len());

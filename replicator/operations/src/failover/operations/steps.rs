@@ -5,6 +5,7 @@ use std::sync::PoisonError;
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
+use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::state_record::Key;
@@ -141,10 +142,11 @@ impl Steps {
     /// The topics of applications that `flow` selects and has copied. The source is not asked.
     pub(super) async fn copied_by(&self, flow: &Flow) -> Result<CopiedTopics, NotDone> {
         let (target, known) = (self.connection(&flow.target).await?, self.state(&flow.target));
-        let metadata =
-            target.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+        target.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
         let selection = selection_of(flow)?;
         let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
+        // That read refreshes one topic, which would copy all others if the metadata were held meanwhile.
+        let metadata = target.metadata().await;
         let topics = state.iter().filter_map(|(key, _)| match key {
             Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
             _ => None,
@@ -165,14 +167,15 @@ impl Steps {
         match direction {
             Direction::Forward => self.flow(),
             Direction::Back => {
-                let reverse = self.reverse_for(&self.flow()?).await?.flow;
-                Ok(if self.splits_way_back() {
-                    narrowed(reverse, &self.moving_at_target()?)
-                } else {
-                    reverse
-                })
+                let flow = self.flow()?;
+                self.flow_back(&flow, &self.copied_by(&flow).await?)
             }
         }
+    }
+
+    fn flow_back(&self, flow: &Flow, copied: &CopiedTopics) -> Result<Flow, NotDone> {
+        let reverse = self.context.reverse_of(flow, copied).map_err(NotDone::lasting)?.flow;
+        Ok(if self.splits_way_back() { narrowed(reverse, &self.moving_at_target()?) } else { reverse })
     }
 
     /// A connection to a side, whose cluster id was checked.
@@ -209,13 +212,23 @@ impl Steps {
         } else {
             (flow.reversed(), Side::Source)
         };
-        self.offset_maps.of(&flow, &self.cluster(side).await?, self.context.flows.get(&flow.id())).await
+        let (target, known) = (self.cluster(side).await?, self.state(&flow.target));
+        self.offset_maps.of(&flow, (&target, &known), self.context.flows.get(&flow.id())).await
     }
 
     /// What is known of a cluster's state topic.
     pub(super) fn state(&self, alias: &str) -> KnownState {
         let mut states = self.states.lock().unwrap_or_else(PoisonError::into_inner);
         states.entry(alias.to_owned()).or_default().clone()
+    }
+
+    /// Frees the memory of both states, which have the position of every partition. The next look reads them from the beginning.
+    pub(super) fn forget_states(&self) {
+        self.states.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+
+    pub(super) fn scale(&self) -> Scale {
+        self.configured_flow().map(|flow| self.context.scale(&flow)).unwrap_or_default()
     }
 
     /// The alias of a side's cluster.
@@ -235,14 +248,22 @@ impl Steps {
         names: &BTreeSet<String>,
     ) -> Result<Vec<String>, NotDone> {
         let (alias, cluster) = (self.alias(side)?, self.cluster(side).await?);
-        let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
-        let outgoing = selection_of(&self.flow_of(side.outgoing()).await?)?;
+        if side == Side::Source {
+            cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
+        }
+        let flow = self.flow()?;
+        // This lists the topics of the target.
+        let copied = self.copied_by(&flow).await?;
+        let outgoing =
+            selection_of(&if side == Side::Source { flow } else { self.flow_back(&flow, &copied)? })?;
+        let metadata = cluster.metadata().await;
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
         let absent = names.iter().filter(|name| !metadata.topics.contains_key(*name));
         topics.extend(absent.filter(|name| outgoing.moves(name)).cloned());
         // The reverse flow creates a topic again that the source has deleted, so that one is closed too.
-        let copied = self.copied_by(&self.flow()?).await?.into_iter();
-        topics.extend(copied.map(|(topic, remote)| if side == Side::Source { topic } else { remote }));
+        topics.extend(
+            copied.into_iter().map(|(topic, remote)| if side == Side::Source { topic } else { remote }),
+        );
         Ok(topics.into_iter().collect())
     }
 

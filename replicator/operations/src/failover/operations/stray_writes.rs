@@ -9,11 +9,13 @@ use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
-use tokio::time::{sleep, timeout};
+use strait_replicator_flow::state_topic::Isolation;
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, error};
 
+use super::known_state::KnownState;
 use super::outcome::NotDone;
-use super::progress::{Offsets, Place, named, starts_at};
+use super::progress::{Offsets, Place, named, producers_in, starts_at};
 use super::steps::Steps;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
@@ -34,6 +36,9 @@ pub(super) struct StrayWrites(Arc<Mutex<BTreeMap<String, (i64, i64)>>>);
 struct Watch {
     since_ms: i64,
     steps: Steps,
+    producers: KnownState,
+    /// The looks at a large flow are further apart.
+    due: Instant,
     /// Each partition was looked at up to this offset.
     seen: Offsets,
     /// The last partition of the previous look.
@@ -77,7 +82,12 @@ impl StrayWrites {
                     watch.since_ms == record.since_ms && watch.steps.asked.moving() == topics
                 });
                 let mut watch = known.unwrap_or_else(|| Watch::new(context, &record, &topics));
-                match timeout(LOOK_LIMIT, Box::pin(watch.look())).await {
+                if Instant::now() < watch.due {
+                    watches.insert(id, watch);
+                    continue;
+                }
+                let scale = context.scale(flow);
+                match timeout(scale.apply(LOOK_LIMIT), Box::pin(watch.look())).await {
                     Ok(Ok(found)) => self.note(&mut watch, &record, &found),
                     // The next look connects again.
                     failed => {
@@ -89,6 +99,8 @@ impl StrayWrites {
                         continue;
                     }
                 }
+                watch.steps.forget_states();
+                watch.due = Instant::now() + scale.extra(INTERVAL);
                 watches.insert(id, watch);
             }
         }
@@ -121,6 +133,8 @@ impl Watch {
         Self {
             since_ms: record.since_ms,
             steps,
+            producers: KnownState::of_producers(),
+            due: Instant::now(),
             seen: Offsets::new(),
             cursor: Place::default(),
             logged_at_ms: 0,
@@ -135,7 +149,11 @@ impl Watch {
         if !new.is_empty() {
             // After a planned move, even a record with an old timestamp is a stray one if it is behind the copy.
             let is_planned = !self.steps.switch_point()?.is_unplanned;
-            let copied = if is_planned { leg.stored().await? } else { BTreeMap::new() };
+            let copied = if is_planned {
+                leg.stored_as(|position| position.source_offset).await?
+            } else {
+                BTreeMap::new()
+            };
             let starts = starts_at(&leg.source, &leg.flow.source, &new).await?;
             let first = leg
                 .source
@@ -144,10 +162,8 @@ impl Watch {
             for (place, first) in first.map_err(|error| leg.source_failed(&error))? {
                 let (Ok(first), Some(end)) = (first, ends.get(&place)) else { continue };
                 let first = if first.offset < 0 { *end } else { first.offset };
-                let copy_end = copied
-                    .get(&place)
-                    .zip(starts.get(&place))
-                    .map(|(position, start)| position.source_offset.max(*start));
+                let copy_end =
+                    copied.get(&place).zip(starts.get(&place)).map(|(position, start)| *position.max(start));
                 self.seen.insert(place, copy_end.map_or(first, |copy_end| copy_end.min(first)));
             }
         }
@@ -155,7 +171,9 @@ impl Watch {
             ends.into_iter().filter(|(place, end)| self.seen.get(place).is_some_and(|seen| seen < end));
         let (earlier, later): (Vec<_>, Vec<_>) = grown.partition(|(place, _)| *place <= self.cursor);
         // A flow publishes its producer id before it writes, so this is read after the ends.
-        let mut copies = leg.producers_at_source().await?;
+        let mut copies = producers_in(
+            &*self.producers.read(&leg.source, &leg.flow.source, Isolation::OutsideTransactions).await?,
+        );
         // The copies of such a flow cannot be told from the records of a producer without idempotence.
         let back = self.steps.context.applied_flow(&leg.flow.reversed().id());
         copies.extend(back.filter(|back| !back.paused && !back.has_producer_id()).map(|_| NO_PRODUCER_ID));

@@ -81,7 +81,7 @@ pub(super) async fn account(
     if let Some(gone) = report(steps, leg, StateName::RetentionGap, &found, |one| one.gone.clone()).await? {
         findings.note_gap(format!("{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {gone}"));
     }
-    let status = steps.context.status.flow(id).filter(|_| repair.is_none());
+    let status = steps.context.status.summary(id).filter(|_| repair.is_none());
     let mut recreated = status
         .iter()
         .flat_map(|status| status.ledger())

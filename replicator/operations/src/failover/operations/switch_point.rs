@@ -19,15 +19,15 @@ impl Steps {
     pub(super) fn switch_point(&self) -> Result<SwitchPoint, NotDone> {
         let stored = match self.asked.kind {
             // Nothing keeps a failover from opening the target, and it stores a new point.
-            OperationKind::Failover => self.context.control.intact_document(&self.id, SWITCH_POINT),
-            _ => self.context.control.document(&self.id, SWITCH_POINT)?,
+            OperationKind::Failover => self.context.intact_switch_point(&self.id),
+            _ => self.context.control.remembered_document(&self.id, SWITCH_POINT)?,
         };
         Ok(stored.unwrap_or_else(SwitchPoint::unknown))
     }
 
     /// Where the opposite flow last opened this flow's source, if that is known. It is stored there, so it may be lost too.
     pub(super) fn opposite_switch_point(&self) -> Result<Option<SwitchPoint>, NotDone> {
-        Ok(self.context.control.intact_document(&self.configured_flow()?.reversed().id(), SWITCH_POINT))
+        Ok(self.context.intact_switch_point(&self.configured_flow()?.reversed().id()))
     }
 
     /// Stores the switch point once for each move, before the target accepts writes.
@@ -138,11 +138,14 @@ impl Steps {
 }
 
 async fn add_ends(point: &mut SwitchPoint, cluster: &Cluster, ends: Offsets) {
-    let metadata = cluster.metadata().await;
+    let (metadata, mut last_topic) = (cluster.metadata().await, String::new());
     for ((topic, partition), end) in ends {
-        point
-            .topic_ids
-            .extend(metadata.topics.get(&topic).map(|known| (topic.clone(), known.id.to_string())));
+        if topic != last_topic {
+            point
+                .topic_ids
+                .extend(metadata.topics.get(&topic).map(|known| (topic.clone(), known.id.to_string())));
+            last_topic.clone_from(&topic);
+        }
         point.ends.entry(topic).or_default().insert(partition, end);
     }
 }

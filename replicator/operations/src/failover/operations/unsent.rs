@@ -14,10 +14,9 @@ use strait_wire::batch::Record;
 use super::damage_search::pass;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Leg, Offsets, Place, named, read_each, read_from, starts_at};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_each, read_from, starts_at};
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches, waiting};
-use crate::failover::reports::REPORT;
 
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
@@ -27,13 +26,10 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let ends = readable_ends(leg, &topics, &producers).await?;
     let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
     // The record also changes when single topics return.
-    let departure = steps
-        .context
-        .reports(&steps.id, REPORT)
-        .into_iter()
-        .find(|report| report.operation.kind.leaves() == Side::Source);
+    let departure =
+        steps.context.reported_operations(&steps.id).find(|one| one.kind.leaves() == Side::Source);
     let stopped_at_ms = departure
-        .and_then(|report| report.operation.ended_at_ms)
+        .and_then(|one| one.ended_at_ms)
         .into_iter()
         .chain(record.map(|record| record.since_ms))
         .min();
@@ -52,15 +48,16 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
             < ends[place]
     });
-    let counted = read_each(begun, |(place, from)| {
-        let reader = leg
-            .copied_reader(&place)
-            .committed()
-            .without(producers.clone())
-            .skipping(returned.get(&place).cloned().unwrap_or_default());
-        async move { count_partition(&reader, from).await }
-    })
-    .await?;
+    let counted = leg
+        .read_each_from(IsolationLevel::ReadCommitted, begun, READ_AT_ONCE, |(place, from)| {
+            let reader = leg
+                .copied_reader(&place)
+                .committed()
+                .without(producers.clone())
+                .skipping(returned.get(&place).cloned().unwrap_or_default());
+            async move { count_partition(&reader, from).await }
+        })
+        .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     if !repair.as_ref().is_some_and(|repair| repair.is_rebuilt) {
         unsent.extend(waiting::of_other_topics(steps, leg).await?);
@@ -73,11 +70,12 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     findings.groups = steps.groups_since_failover(leg, repair.is_none().then_some(&positions)).await?;
     if steps.asked.kind == OperationKind::Failback {
         // The failback replaces these counts with its own when it moves the groups.
-        for GroupMove { group, skipped, .. } in findings.groups.clone() {
-            if let Some(skipped) = skipped.filter(|skipped| *skipped > 0) {
-                findings.note_gap(format!("group {group} skipped {skipped} records in the failover"));
-            }
-        }
+        let gaps =
+            Vec::from_iter(findings.groups.iter().filter_map(|GroupMove { group, skipped, .. }| {
+                let skipped = skipped.filter(|skipped| *skipped > 0)?;
+                Some(format!("group {group} skipped {skipped} records in the failover"))
+            }));
+        findings.note_gaps(gaps);
     }
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
@@ -150,35 +148,40 @@ async fn copied_until(
     returned: &BTreeMap<Place, Range<i64>>,
     repair: Option<&Repair>,
 ) -> Result<Offsets, NotDone> {
-    let (stored, metadata) = (&leg.stored().await?, &leg.source.metadata().await);
+    let (mut stored, metadata) = (leg.stored().await?, leg.source.metadata().await);
     let remote_topics =
-        &leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
-    let positions = read_each(ends.clone(), |(place, end)| async move {
+        leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
+    let (mut positions, mut uncertain) = (Offsets::new(), Vec::new());
+    for (place, &end) in ends {
         let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
-        let stored = stored.get(&place).filter(|stored| Some(stored.source_topic_id) == topic_id);
-        let offset = match (repair.and_then(|repair| repair.damage(&place)), stored) {
+        let stored = stored.remove(place).filter(|stored| Some(stored.source_topic_id) == topic_id);
+        let offset = match (repair.and_then(|repair| repair.damage(place)), stored) {
             (Some(damage), _) => damage.lost_from,
             (None, None) => 0,
-            (None, Some(stored))
-                if stored.source_offset >= end
-                    || returned
-                        .get(&place)
-                        .is_some_and(|range| range.contains(&stored.source_offset) && range.end >= end)
-                    || !remote_topics.topics.contains_key(&leg.remote_topic(&place.0)) =>
-            {
-                stored.source_offset
-            }
             (None, Some(stored)) => {
-                let reader = leg.copied_reader(&place).committed().without(producers.clone());
-                let beyond = leg.copied_beyond(&place, stored).await?;
-                let deleted =
-                    starts.get(&place).map_or(0, |start| start - stored.source_offset).min(beyond).max(0);
-                pass(&reader, stored.source_offset + deleted, beyond - deleted).await?.1
+                let offset = stored.source_offset;
+                let is_certain = offset >= end
+                    || returned.get(place).is_some_and(|range| range.contains(&offset) && range.end >= end)
+                    || !remote_topics.topics.contains_key(&leg.remote_topic(&place.0));
+                uncertain.extend((!is_certain).then(|| (place.clone(), stored)));
+                offset
             }
         };
-        Ok((place, offset))
-    });
-    Ok(Offsets::from_iter(positions.await?))
+        positions.insert(place.clone(), offset);
+    }
+    let mut beyond = leg.copied_beyond(&uncertain).await?;
+    beyond.retain(|_, records| *records != 0);
+    let stored = &positions;
+    let passed = read_each(beyond, |(place, beyond)| async move {
+        let (reader, offset) =
+            (leg.copied_reader(&place).committed().without(producers.clone()), stored[&place]);
+        let deleted = starts.get(&place).map_or(0, |start| start - offset).min(beyond).max(0);
+        let (_, next) = pass(&reader, offset + deleted, beyond - deleted).await?;
+        Ok((place, next))
+    })
+    .await?;
+    positions.extend(passed);
+    Ok(positions)
 }
 
 async fn count_partition(reader: &PartitionReader, from: i64) -> Result<Option<UnsentPartition>, NotDone> {

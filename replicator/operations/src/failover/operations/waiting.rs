@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use strait_failover::operation::{OperationKind, OperationState};
+use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_failover::report::{Report, UnsentPartition};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::selection::TopicFilter;
@@ -17,7 +17,7 @@ use super::steps::Steps;
 
 use super::findings;
 use crate::failover::FailoverContext;
-use crate::failover::reports::REPORT;
+
 use crate::failover::way_back::narrowed;
 
 /// The records that wait for a decision, by their names at the target.
@@ -64,12 +64,13 @@ pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<Unse
     if steps.asked.kind != OperationKind::Reverse || !steps.context.control.is_derived(&steps.id) {
         return Ok(Vec::new());
     }
-    let earlier = steps.context.reports(&steps.id, REPORT).into_iter().find(|report| {
-        report.operation.state == OperationState::Done && report.operation.kind != OperationKind::Failover
-    });
+    let earlier = steps
+        .context
+        .reported_operations(&steps.id)
+        .find(|one| one.state == OperationState::Done && one.kind != OperationKind::Failover);
     let mut unsent = earlier
-        .filter(|report| report.operation.kind == OperationKind::Reverse)
-        .and_then(|report| report.findings.unsent)
+        .filter(|one| one.kind == OperationKind::Reverse)
+        .and_then(|one| steps.context.report_of(&steps.id, &one)?.findings.unsent)
         .unwrap_or_default();
     unsent.retain(|one| !leg.selection().moves(&one.topic));
     if unsent.is_empty() {
@@ -93,7 +94,7 @@ pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<Unse
 
 /// The report of a reverse, if that was the last operation of the flow to finish.
 pub(super) fn last_count(context: &FailoverContext, flow: &str) -> Option<Report> {
-    last_finished(context, flow).filter(|report| report.operation.kind == OperationKind::Reverse)
+    context.report_of(flow, &last_finished(context, flow).filter(|last| last.kind == OperationKind::Reverse)?)
 }
 
 /// The unsent records that the last reverse of a flow has counted, even if it could not end.
@@ -103,8 +104,8 @@ pub(super) fn counted(context: &FailoverContext, flow: &str) -> Vec<UnsentPartit
     unfinished.or_else(|| last_count(context, flow)?.findings.unsent).unwrap_or_default()
 }
 
-pub(super) fn last_finished(context: &FailoverContext, flow: &str) -> Option<Report> {
-    context.reports(flow, REPORT).into_iter().find(|report| report.operation.state == OperationState::Done)
+pub(super) fn last_finished(context: &FailoverContext, flow: &str) -> Option<Operation> {
+    context.reported_operations(flow).find(|one| one.state == OperationState::Done)
 }
 
 /// The unsent records of the topics that match `patterns`, if the last reverse still says how many they are.

@@ -85,7 +85,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     let mut lasting = needs.missing_acls(&steps.without_own(alias, present.clone()).await);
     let ClusterAcls { of_topics: of_new_topics, of_applications: mut locking } =
         cluster_acls::sorted(lasting.clone());
-    locking.retain(|acl| present.may_lock_out(acl));
+    locking.retain(present.lock_out_matcher());
     let wanted = write_permissions.iter().chain(&changes.create).chain(&of_new_topics);
     let first = FirstAcls::new(steps.topics_at(side).await?, &present.of_topics, wanted);
     let withheld = keep_access(steps, side, &present.of_topics, first, &locking, findings).await?;

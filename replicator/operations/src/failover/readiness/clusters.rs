@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_failover::readiness::facts::Known;
+use strait_failover::scale::Scale;
 use strait_replicator_flow::configuration;
 use tokio::time::timeout;
 
@@ -24,11 +25,17 @@ type Slot = Arc<tokio::sync::Mutex<Option<Connected>>>;
 pub(in crate::failover) struct Clusters {
     context: FailoverContext,
     slots: Arc<Mutex<BTreeMap<String, Slot>>>,
+    limit: Duration,
 }
 
 impl Clusters {
     pub(in crate::failover) fn new(context: FailoverContext) -> Self {
-        Self { context, slots: Arc::default() }
+        Self { context, slots: Arc::default(), limit: LIMIT }
+    }
+
+    /// The same connections, with the time that the questions about a flow of this size need.
+    pub(in crate::failover) fn scaled(&self, scale: Scale) -> Self {
+        Self { limit: scale.apply(LIMIT), ..self.clone() }
     }
 
     /// Asks a cluster something. One that is known not to answer is not waited for.
@@ -40,11 +47,11 @@ impl Clusters {
         if self.context.status.cluster_failure(alias).is_some() {
             return Err(format!("{alias} does not answer"));
         }
-        let answered = timeout(LIMIT, async { question(self.connected(alias).await?).await }).await;
+        let answered = timeout(self.limit, async { question(self.connected(alias).await?).await }).await;
         answered.unwrap_or_else(|_| {
             // A line that was cut is reopened the next time.
             lock(&self.slots).remove(alias);
-            Err(format!("{alias} did not answer within {LIMIT:?}"))
+            Err(format!("{alias} did not answer within {:?}", self.limit))
         })
     }
 

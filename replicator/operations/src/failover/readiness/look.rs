@@ -7,6 +7,7 @@ use std::time::Duration;
 use strait_failover::readiness::facts::{
     ClusterFacts, CopyFacts, Facts, Known, Outage, SelectionFacts, SourceTopic,
 };
+use strait_failover::scale::Scale;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Routes};
@@ -48,11 +49,13 @@ impl Looker {
         id: &str,
         kept: &Mutex<KeptHistory>,
     ) -> Option<Facts> {
-        let (context, clusters) = (&evaluations.context, &evaluations.clusters);
+        let context = &evaluations.context;
         let configured = context.control.monitored().borrow().clone();
         let flow = configured.flows.iter().find(|flow| flow.id() == id)?;
         history::restore(context, id, kept);
-        let status = status_after_start(&context.status, flow).await?;
+        let scale = context.scale(flow);
+        let clusters = &evaluations.clusters.scaled(scale);
+        let status = status_after_start(&context.status, flow, scale).await?;
         let copied = copied_topics(&status);
         let remote = remote_partitions(&status, flow);
         let (source, target) = (flow.source.as_str(), flow.target.as_str());
@@ -105,14 +108,15 @@ impl Looker {
         let other_writers = other_writers.map(|found| {
             let mut found = since_clients_left(context, flow, found);
             let routes = Routes::new(configured.flows.iter().filter(|flow| !flow.paused));
-            for (topic, remote) in &copied {
-                let mut writers = found
-                    .iter_mut()
-                    .filter(|one| !one.is_copied_back && one.remote_topic == *remote)
-                    .peekable();
-                if writers.peek().is_some() && routes.hops_back(flow, topic, remote).is_some() {
-                    writers.for_each(|writer| writer.is_copied_back = true);
-                }
+            let written = BTreeSet::from_iter(
+                found.iter().filter(|one| !one.is_copied_back).map(|one| one.remote_topic.clone()),
+            );
+            let circling = copied.iter().filter(|(topic, remote)| {
+                written.contains(*remote) && routes.hops_back(flow, topic, remote).is_some()
+            });
+            let circling = BTreeSet::from_iter(circling.map(|(_, remote)| remote));
+            for writer in &mut found {
+                writer.is_copied_back |= circling.contains(&writer.remote_topic);
             }
             found
         });
@@ -199,7 +203,7 @@ fn known_source_topics(
 }
 
 /// A flow that has just started or resumed shows its partitions and groups only after a moment, and must not be taken for one that has none.
-async fn status_after_start(daemon: &DaemonStatus, flow: &Flow) -> Option<FlowStatus> {
+async fn status_after_start(daemon: &DaemonStatus, flow: &Flow, scale: Scale) -> Option<FlowStatus> {
     let deadline = Instant::now() + START_LIMIT;
     loop {
         let status = daemon.flow(&flow.id())?;
@@ -216,7 +220,7 @@ async fn status_after_start(daemon: &DaemonStatus, flow: &Flow) -> Option<FlowSt
         if !may_be_starting || Instant::now() >= deadline {
             return Some(status);
         }
-        sleep(START_POLL_INTERVAL).await;
+        sleep(scale.apply(START_POLL_INTERVAL)).await;
     }
 }
 

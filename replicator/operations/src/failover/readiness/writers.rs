@@ -17,7 +17,6 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 
 use crate::failover::FailoverContext;
-use crate::failover::reports::REPORT;
 
 /// Partitions in one look; all are looked at in turn.
 const MOST_PARTITIONS: usize = 2_000;
@@ -58,7 +57,7 @@ impl Writers {
         is_copied_back: bool,
     ) -> Known<Vec<OtherWriter>> {
         let names: BTreeSet<&TopicPartition> = partitions.iter().map(|partition| &partition.place).collect();
-        self.found.retain(|place, _| names.contains(place));
+        self.found.retain(|place, writers| !writers.is_empty() && names.contains(place));
         self.open.retain(|place, _| names.contains(place));
         let begin = if self.next < partitions.len() { self.next } else { 0 };
         let asked = partitions.get(begin..).unwrap_or_default();
@@ -175,7 +174,7 @@ pub(super) fn since_clients_left(
 ) -> Vec<OtherWriter> {
     if !writers.is_empty() {
         let last_ended = |flow: &str, kind: OperationKind| {
-            let operations = context.reports(flow, REPORT).into_iter().map(|report| report.operation);
+            let operations = context.reported_operations(flow);
             let done = operations.filter(|one| one.kind == kind && one.state == OperationState::Done);
             done.filter_map(|one| one.ended_at_ms).max()
         };

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use strait_client::{Cluster, ListOffsetsAt};
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules, without_append_time};
-use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader};
+use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader, ReadAhead};
 use strait_wire::batch::{
     BatchError, ClosedBatch, Compression, DecompressionLimit, Entry, Record, closed_batches, open, reencode,
 };
@@ -83,12 +83,12 @@ pub(super) struct Reading<'a> {
 impl Log {
     /// The log of a partition, without what some producers wrote. `None` where it is not there.
     pub(super) async fn open(
-        cluster: &Cluster,
+        (cluster, ahead): (&Cluster, &ReadAhead),
         (topic, partition): (&str, i32),
         left_out: Arc<BTreeSet<i64>>,
         is_committed: bool,
     ) -> Result<Option<Self>, LogError> {
-        let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition);
+        let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition).using(ahead);
         let reader = if is_committed { reader.committed() } else { reader };
         let leader = reader.leader().await?;
         Ok(leader.map(|leader| Self {

@@ -73,7 +73,7 @@ impl Pace {
 
     /// Nothing where the flow does not run here.
     fn beside_copy(&self, before: Option<f64>) -> Option<f64> {
-        let flow = self.status.flow(&self.flow)?;
+        let flow = self.status.summary(&self.flow)?;
         let lag = flow.lag_records.unwrap_or_default() as f64;
         let is_behind = lag > (flow.records_per_second * BEHIND_SECONDS).max(BEHIND_RECORDS);
         Some(next_rate(before, (is_behind && flow.bytes_per_second > 0.0).then_some(flow.bytes_per_second)))

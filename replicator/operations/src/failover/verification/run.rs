@@ -1,5 +1,6 @@
 //! One verification from its begin, or from where it was kept last, to its end.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -236,12 +237,9 @@ fn entries(
     copied: &[CopiedPartition],
     sides: &Sides,
 ) -> Vec<PartitionVerification> {
-    let known = |copied: &CopiedPartition| {
-        let name = &copied.name;
-        // A partition whose comparison never began may have become comparable since.
-        let mut begun = before.iter().filter(|entry| entry.end.is_some());
-        begun.find(|entry| entry.topic == name.topic && entry.partition == name.partition)
-    };
+    // A partition whose comparison never began may have become comparable since.
+    let begun = before.iter().filter(|entry| entry.end.is_some());
+    let begun = BTreeMap::from_iter(begun.map(|entry| ((entry.topic.as_str(), entry.partition), entry)));
     let mut entries: Vec<PartitionVerification> = copied
         .iter()
         .map(|copied| {
@@ -251,7 +249,9 @@ fn entries(
                 remote_topic: sides.remote_topic(&copied.name.topic),
                 ..PartitionVerification::default()
             };
-            known(copied).cloned().unwrap_or_else(new)
+            begun
+                .get(&(copied.name.topic.as_str(), copied.name.partition))
+                .map_or_else(new, |entry| (*entry).clone())
         })
         .collect();
     let count = entries.len();

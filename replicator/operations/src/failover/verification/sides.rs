@@ -13,6 +13,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::{
     CopiedPartition, Direction, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
 };
+use strait_replicator_flow::partition_reader::ReadAhead;
 use strait_replicator_flow::status::HiddenTopic;
 
 use super::VerifyError;
@@ -24,6 +25,9 @@ use crate::failover::pair::SWITCH_POINT;
 pub(super) struct Sides {
     pub(super) source: Cluster,
     pub(super) target: Cluster,
+    /// The logs of each cluster use these answers.
+    pub(super) source_ahead: ReadAhead,
+    pub(super) target_ahead: ReadAhead,
     pub(super) copy: StoredCopy,
     pub(super) schema_ids: CommonIds,
     flow: Flow,
@@ -105,6 +109,8 @@ impl Sides {
             leftovers: context.leftovers(&flow).map_err(|damaged| VerifyError::Control(damaged.into()))?,
             source,
             target,
+            source_ahead: ReadAhead::default(),
+            target_ahead: ReadAhead::default(),
             copy,
             back,
             anonymous_until,
@@ -127,12 +133,10 @@ impl Sides {
         let mut hidden = self.hidden_topics(&metadata, &partitions).await?;
         hidden.retain(|one| scope.topics.is_empty() || wanted.includes(&one.topic));
         // Positions stay when a topic is deleted, or no longer copied.
-        partitions.retain(|one| {
-            let topic = &one.name.topic;
-            metadata.topics.contains_key(topic)
-                && self.selection.selects(topic).is_selected()
-                && (scope.topics.is_empty() || wanted.includes(topic))
-        });
+        let selected = BTreeSet::from_iter(metadata.topics.keys().filter(|topic| {
+            self.selection.selects(topic).is_selected() && (scope.topics.is_empty() || wanted.includes(topic))
+        }));
+        partitions.retain(|one| selected.contains(&one.name.topic));
         for one in &mut partitions {
             let until = self
                 .anonymous_until

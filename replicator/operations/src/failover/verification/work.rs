@@ -69,7 +69,13 @@ impl Work<'_> {
         let (sides, name) = (self.sides, &copied.name);
         let others = sides.others();
         let place = (name.topic.as_str(), name.partition);
-        let source = Log::open(&sides.source, place, others.at_source.clone(), sides.is_committed()).await?;
+        let source = Log::open(
+            (&sides.source, &sides.source_ahead),
+            place,
+            others.at_source.clone(),
+            sides.is_committed(),
+        )
+        .await?;
         // After a move, the last value of a key may have been written at either cluster.
         let is_whole = sides.have_clients_moved && sides.settings(&name.topic).is_compacted;
         let Some(source) = source.map(|log| {
@@ -86,7 +92,9 @@ impl Work<'_> {
             .with_record_rules(record_rules.clone(), !rules.has_append_times)
             .refilled_at(copied.refill.clone());
         let place = (remote_topic, name.partition);
-        let Some(target) = Log::open(&sides.target, place, others.at_target.clone(), true).await? else {
+        let Some(target) =
+            Log::open((&sides.target, &sides.target_ahead), place, others.at_target.clone(), true).await?
+        else {
             return Ok(Opened::SourceOnly(source));
         };
         if source.leader().topic_id != copied.source_topic_id {
