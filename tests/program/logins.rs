@@ -109,23 +109,20 @@ fn a_command_fetches_one_token_and_shows_no_secret() {
 
 #[test]
 fn the_examples_of_the_manual_are_valid() {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
-    let services = std::fs::read_dir(docs.join("services"))
-        .expect("the folder")
-        .map(|entry| entry.expect("a page").path());
-    for page in services.chain(["logins.md", "networks.md"].map(|name| docs.join(name))) {
-        let text = std::fs::read_to_string(&page).expect("the page");
-        assert!(text.contains("```toml\n"), "{} has no example", page.display());
-        for example in text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()) {
-            let mut cluster = toml::from_str::<Value>(example).expect(example)["clusters"]["east"].take();
-            cluster["bootstrap"] = "kafka:9092".into();
-            let mut problems = Vec::new();
-            serde_json::from_value::<Cluster>(cluster).expect(example).validate_access("east", &mut problems);
-            // The files and variables that an example names do not exist here.
-            assert!(
-                problems.iter().all(|problem| problem.allowed.starts_with(USABLE)),
-                "{example}: {problems:?}"
-            );
-        }
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/logins.md");
+    let text = std::fs::read_to_string(page).expect("the page");
+    let examples = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    // One for each mechanism, service and way to reach the brokers.
+    assert!(examples.clone().count() >= 10, "examples are missing");
+    for example in examples {
+        let mut cluster = toml::from_str::<Value>(example).expect(example)["clusters"]["east"].take();
+        cluster["bootstrap"] = "kafka:9092".into();
+        let mut problems = Vec::new();
+        serde_json::from_value::<Cluster>(cluster).expect(example).validate_access("east", &mut problems);
+        // The files and variables that an example names do not exist here.
+        assert!(
+            problems.iter().all(|problem| problem.allowed.starts_with(USABLE)),
+            "{example}: {problems:?}"
+        );
     }
 }
