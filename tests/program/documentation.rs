@@ -1,6 +1,6 @@
 //! What is drawn and what is written names things that are there.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
@@ -58,40 +58,97 @@ const SHARED: &str = "Shared options";
 /// These have a page of their own, so their subcommands are only listed.
 const BENCHMARKS: [&str; 2] = ["tools", "bench"];
 
-/// The help of a command and of those below it.
-fn add_help(command: &[String], page: &mut String) {
-    let mut asked = Command::new(env!("CARGO_BIN_EXE_strait"));
-    let asked = asked.args(command).arg("--help").env_clear().output().expect("help");
-    let help = String::from_utf8(asked.stdout).expect("text");
-    let (mut is_shared, mut is_help) = (false, false);
-    let lines = help.lines().map(str::trim_end).filter(|line| {
-        is_shared = line.starts_with(SHARED) || is_shared && (line.is_empty() || line.starts_with(' '));
-        // In the long form of the help, an option's description is on the lines below it.
-        is_help = line.trim().starts_with("-h, --help") || is_help && line.starts_with("          ");
-        command.is_empty() || !(is_shared || is_help)
-    });
-    // Nothing is left below the heading where a command has no options of its own.
-    let text = (Vec::from_iter(lines).join("\n") + "\n\n").replace("Options:\n\n", "");
-    let text = text.trim_end();
-    let name = [&["strait".to_owned()], command].concat().join(" ");
-    page.push_str(&format!("\n## {name}\n\n```text\n{text}\n```\n"));
-    let below =
-        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    // The rest of a long description is indented more.
-    for line in below.filter(|line| line.starts_with("  ") && !line.starts_with("   ")) {
-        let word = line.split_whitespace().next().expect("a name");
-        if word != "help" && command != BENCHMARKS {
-            add_help(&[command, &[word.to_owned()]].concat(), page);
+/// A line of a help that is not indented, with the commands, arguments or options below it.
+struct Section {
+    heading: String,
+    entries: Vec<String>,
+}
+
+fn sections(help: &str) -> Vec<Section> {
+    let mut sections: Vec<Section> = Vec::new();
+    for line in help.lines().map(str::trim_end).filter(|line| !line.is_empty()) {
+        if !line.starts_with(' ') {
+            sections.push(Section { heading: line.to_owned(), entries: Vec::new() });
+            continue;
         }
+        let entries = &mut sections.last_mut().expect("a heading").entries;
+        match entries.last_mut() {
+            // A long description continues on lines that are indented more.
+            Some(entry) if line.starts_with("          ") => entry.push_str(&format!("\n{line}")),
+            _ => entries.push(line.to_owned()),
+        }
+    }
+    sections
+}
+
+/// The page of commands, which explains each argument and option only once.
+#[derive(Default)]
+struct Page {
+    text: String,
+    /// The first command that has an entry, by the words of that entry.
+    explained: BTreeMap<String, String>,
+}
+
+impl Page {
+    /// Adds the help of a command and of those below it.
+    fn add(&mut self, command: &[String]) {
+        let mut asked = Command::new(env!("CARGO_BIN_EXE_strait"));
+        let asked = asked.args(command).arg("--help").env_clear().output().expect("help");
+        let help = String::from_utf8(asked.stdout).expect("text");
+        let name = [&["strait".to_owned()], command].concat().join(" ");
+        let (mut paragraphs, mut below) = (Vec::new(), Vec::new());
+        for Section { heading, entries } in sections(&help) {
+            let shown = match heading.as_str() {
+                "Commands:" if command != BENCHMARKS => {
+                    let names = entries.iter().filter_map(|entry| entry.split_whitespace().next());
+                    below.extend(names.filter(|name| *name != "help").map(str::to_owned));
+                    if command.is_empty() { entries } else { continue }
+                }
+                _ if command.is_empty() => entries,
+                _ if heading.starts_with(SHARED) => continue,
+                "Arguments:" | "Options:" => self.without_repeats(&name, entries),
+                _ => entries,
+            };
+            if !shown.is_empty() || !matches!(heading.as_str(), "Arguments:" | "Options:") {
+                paragraphs.push([vec![heading], shown].concat().join("\n"));
+            }
+        }
+        self.text.push_str(&format!("\n## {name}\n\n```text\n{}\n```\n", paragraphs.join("\n\n")));
+        for word in below {
+            self.add(&[command, &[word]].concat());
+        }
+    }
+
+    /// Replaces the options that an earlier command has too by their names. The usage line already names the arguments.
+    fn without_repeats(&mut self, command: &str, entries: Vec<String>) -> Vec<String> {
+        let (mut shown, mut repeated) = (Vec::new(), BTreeMap::<String, Vec<String>>::new());
+        for entry in entries.into_iter().filter(|entry| !entry.trim_start().starts_with("-h, --help")) {
+            let words = Vec::from_iter(entry.split_whitespace()).join(" ");
+            let first = self.explained.entry(words.clone()).or_insert_with(|| command.to_owned());
+            if first.as_str() == command {
+                shown.push(entry);
+            } else if words.starts_with('-') {
+                let option =
+                    words.split([' ', '[']).find(|word| word.starts_with("--")).expect("a long name");
+                repeated.entry(first.clone()).or_default().push(option.to_owned());
+            }
+        }
+        shown.extend(
+            repeated.iter().map(|(first, options)| format!("  As in `{first}`: {}", options.join(", "))),
+        );
+        shown
     }
 }
 
 /// With `STRAIT_WRITE_DOCS=1` the page is written.
 #[test]
 fn the_page_of_commands_is_what_they_print() {
-    let mut page = "# Commands\n\nWhat `--help` prints. The options that commands share appear only once, under [strait](#strait).\n\
-        The [names of earlier versions](operate.md#earlier-command-names) still work.\n".to_owned();
-    add_help(&[], &mut page);
+    let mut commands = Page::default();
+    commands.add(&[]);
+    let page = "# Commands\n\nThis page has what `--help` prints, but explains each argument and option only for the first command that has it.\n\
+        The options under [strait](#strait) apply to many commands. The [names of earlier versions](operate.md#earlier-command-names) still work.\n"
+        .to_owned()
+        + &commands.text;
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/cli.md");
     if env::var_os("STRAIT_WRITE_DOCS").is_some() {
         fs::write(&path, &page).expect("written");
@@ -130,6 +187,17 @@ fn tests_that_stand_for_those_of_mirror_maker_2_are_there() {
             assert!(functions.contains(name), "no test `{name}`: {row}");
         }
     }
+}
+
+#[test]
+fn the_tests_of_the_guarantees_are_there() {
+    let functions = functions("tests");
+    let (_, promises) = include_str!("../../docs/guarantees.md").split_once("## Promises").expect("promises");
+    let promises = promises.split("\n## ").next().unwrap_or_default();
+    let quoted = promises.split('`').skip(1).step_by(2);
+    let names = Vec::from_iter(quoted.filter(|name| name.contains('_') && !name.contains(' ')));
+    let missing = Vec::from_iter(names.iter().filter(|name| !functions.contains(**name)));
+    assert!(names.len() > 10 && missing.is_empty(), "{} tests, not there: {missing:?}", names.len());
 }
 
 /// Where a path of ARCHITECTURE.md may begin, and what it stands for.
