@@ -126,6 +126,8 @@ impl Steps {
             (None, Direction::Forward) => findings.unsent = Some(Vec::new()),
             (None, Direction::Back) => self.check_nothing_is_stranded(&leg, findings).await?,
         }
+        // The groups have moved, and the flow that starts next needs the memory.
+        self.offset_maps.clear().await;
         unchanged(format!("the copy has reached the end of {}", counted(ends.len(), "partition")))
     }
 
@@ -142,7 +144,11 @@ impl Steps {
             findings.partitions.is_empty()
                 || findings.partitions.binary_search_by(|one| one.topic.cmp(topic)).is_ok()
         });
-        match verifications.compare_end(leg.flow, Some(topics), COMPARED_RECORDS).await {
+        // The comparison reads the positions itself.
+        let flow = leg.flow.clone();
+        drop(leg);
+        self.forget_states();
+        match verifications.compare_end(flow, Some(topics), COMPARED_RECORDS).await {
             Ok((result, compacted)) => {
                 findings.verification = Some(result);
                 if compacted > 0 {

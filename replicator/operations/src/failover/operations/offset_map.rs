@@ -36,6 +36,11 @@ impl OffsetMaps {
         earlier.append(current);
     }
 
+    /// Also frees what they have read.
+    pub(super) async fn clear(&self) {
+        *self.0.lock().await = Maps::default();
+    }
+
     /// The map of a flow, which is stored at `target`, whose state is `known`.
     pub(super) async fn of(
         &self,
