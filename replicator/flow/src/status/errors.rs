@@ -92,7 +92,7 @@ impl Errors {
         self.0.contains_key(&Subject::Source) || self.0.contains_key(&Subject::Target)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &ErrorStatus> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &ErrorStatus> {
         self.0.values().map(|(known, _)| known)
     }
 }

@@ -23,7 +23,7 @@ const UNCHANGED_AT_ONCE: usize = 2_000;
 /// What the last update has shown.
 #[derive(Debug, Default)]
 pub(super) struct Shown {
-    /// `None` if the list of partitions has to be made again.
+    /// `None` if the list of partitions is outdated.
     conditions: Option<Conditions>,
     /// For each partition, its place in that list and its count of repeated records.
     rows: Vec<(usize, u64)>,

@@ -380,7 +380,7 @@ impl CopyTask {
                     self.copied.iter_mut().flatten().for_each(|copied| copied.without_transactions());
                 }
                 self.recount_held_bytes();
-                (0..self.copied.len()).for_each(|index| self.touch(index));
+                self.touch_all();
             }
         }
     }
@@ -388,6 +388,12 @@ impl CopyTask {
     /// The cycle resets partitions without going through `with_partition`.
     fn recount_held_bytes(&mut self) {
         self.usage.held = self.copied.iter().flatten().map(|copied| copied.replicator.held_bytes()).sum();
+    }
+
+    fn touch_all(&mut self) {
+        for index in 0..self.copied.len() {
+            self.touch(index);
+        }
     }
 }
 
