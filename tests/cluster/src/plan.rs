@@ -21,6 +21,8 @@ pub struct Plan {
     pub instance: String,
     /// Group of workers; empty: none.
     pub worker_group: String,
+    /// The worker's site; empty: none.
+    pub site: String,
     /// Lines of TOML in the table of limits.
     pub limits: String,
     /// As by default, without a data folder.
@@ -70,6 +72,9 @@ impl Plan {
         if !self.has_no_folder {
             writeln!(text, "data_dir = {}", quoted(&data.to_string_lossy()))?;
         }
+        if !self.site.is_empty() {
+            writeln!(text, "site = {}", quoted(&self.site))?;
+        }
         writeln!(
             text,
             "instance = {}\nworker_group = {}\n[http]\nlisten = \"127.0.0.1:{port}\"\n[limits]\n{}",
@@ -78,7 +83,8 @@ impl Plan {
             self.limits
         )?;
         for (name, address) in &self.clusters {
-            writeln!(text, "[clusters.{}]\nbootstrap = [{}]", quoted(name), quoted(address))?;
+            let addresses = Vec::from_iter(address.split(',').map(quoted)).join(", ");
+            writeln!(text, "[clusters.{}]\nbootstrap = [{addresses}]", quoted(name))?;
             writeln!(text, "{}", self.cluster_lines.get(name).map_or("", String::as_str))?;
         }
         for flow in &self.flows {

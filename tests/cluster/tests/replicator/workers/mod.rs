@@ -4,8 +4,12 @@
 //! `STRAIT_RECORDS_PER_SECOND` (1,000) set the size, `STRAIT_STOPPED_SECONDS` (0; by hand 300) how long one is stopped at least;
 //! `STRAIT_SOURCE` and `STRAIT_TARGET` choose brokers other than ours. `STRAIT_MM2=1` shows MirrorMaker 2 with three workers too.
 
+// Sites, and a skewed load.
+mod balance;
 // MirrorMaker 2.
 mod beside;
+// Twenty workers on three brokers.
+mod fleet;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
