@@ -77,6 +77,24 @@ impl Metadata {
             && response.brokers.iter().all(is_known)
     }
 
+    /// Whether [`Self::update_topic`] would change nothing.
+    pub(super) fn has_topic(&self, topic: &MetadataResponseTopic) -> bool {
+        let Some(name) = &topic.name else { return true };
+        let error = ErrorCode(topic.error_code);
+        let Some(known) = self.topics.get(name) else {
+            return error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        };
+        (known.id, known.is_internal, known.error) == (topic.topic_id, topic.is_internal, error)
+            && known.partitions.len() == topic.partitions.len()
+            && topic.partitions.iter().all(|new| {
+                known.partitions.get(&new.partition_index).is_some_and(|known| {
+                    (known.leader, known.leader_epoch, known.error.0)
+                        == (new.leader_id, new.leader_epoch, new.error_code)
+                        && (&known.replicas, &known.in_sync_replicas) == (&new.replica_nodes, &new.isr_nodes)
+                })
+            })
+    }
+
     /// Updates from a response: `all_topics` replaces all topics, else only those of the response are replaced.
     pub(super) fn update(&mut self, response: MetadataResponse, all_topics: bool) {
         self.cluster_id = response.cluster_id;
@@ -143,6 +161,32 @@ mod tests {
         assert!(!metadata.has_brokers_of(&response(vec![broker(1, "a")])));
         assert!(!metadata.has_brokers_of(&response(vec![broker(1, "a"), broker(2, "c")])));
         assert!(!metadata.has_brokers_of(&MetadataResponse { controller_id: 2, ..first }));
+    }
+
+    #[test]
+    fn every_change_of_a_topic_is_seen() {
+        let mut topic = MetadataResponseTopic { name: Some("orders".to_owned()), ..Default::default() };
+        topic.partitions.push(Default::default());
+        let mut metadata = Metadata::default();
+        assert!(!metadata.has_topic(&topic));
+        metadata.update_topic(topic.clone());
+        assert!(metadata.has_topic(&topic));
+        let changes: [fn(&mut MetadataResponseTopic); 9] = [
+            |topic| topic.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.0,
+            |topic| topic.topic_id = Uuid([1; 16]),
+            |topic| topic.partitions.clear(),
+            |topic| topic.partitions[0].partition_index += 1,
+            |topic| topic.partitions[0].error_code += 1,
+            |topic| topic.partitions[0].leader_id += 1,
+            |topic| topic.partitions[0].leader_epoch += 1,
+            |topic| topic.partitions[0].replica_nodes.push(1),
+            |topic| topic.partitions[0].isr_nodes.push(1),
+        ];
+        for change in changes {
+            let mut changed = topic.clone();
+            change(&mut changed);
+            assert!(!metadata.has_topic(&changed), "{changed:?}");
+        }
     }
 
     #[test]

@@ -212,7 +212,10 @@ impl Cluster {
             }
         }
         let mut current = self.inner.metadata.lock().await;
-        if !all_topics && response.topics.is_empty() && current.has_brokers_of(&response) {
+        if !all_topics
+            && current.has_brokers_of(&response)
+            && response.topics.iter().all(|topic| current.has_topic(topic))
+        {
             return Ok(current.clone());
         }
         if all_topics {
