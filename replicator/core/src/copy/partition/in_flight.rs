@@ -72,6 +72,10 @@ pub(super) struct InFlight {
 }
 
 impl InFlight {
+    pub(super) fn shrink(&mut self) {
+        self.batches.shrink_to_fit();
+    }
+
     pub(super) fn push(&mut self, sent: Sent) {
         self.bytes += sent.size;
         self.batches.push_back(sent);

@@ -173,6 +173,7 @@ impl CopyTask {
         unreachable: &Unreachable,
     ) -> Option<(usize, PartitionStatus)> {
         let (copied, (row, repeated)) = (self.copied[index].as_mut()?, self.shown.rows.get_mut(index)?);
+        copied.replicator.shrink_if_idle();
         copied.end_refusal(&self.context.shard);
         copied.report_offsets(&self.context.shard);
         self.shown.repeated += copied.replicator.repeated();

@@ -160,6 +160,14 @@ impl PartitionReplicator {
         self.phase.window().map_or(!self.has_in_flight(), Window::is_idle)
     }
 
+    /// Frees the lists of an idle partition. They would take a third of its memory, and most partitions of a large flow are idle.
+    pub fn shrink_if_idle(&mut self) {
+        if let Some(window) = self.phase.window_mut().filter(|window| window.is_idle()) {
+            window.queue.shrink();
+            window.in_flight.shrink();
+        }
+    }
+
     /// Whether an operator's reset or skip can be carried out now.
     pub fn takes_requests(&self) -> bool {
         self.is_idle() && !self.awaits_stored_position() && !self.must_store() && !self.is_held()

@@ -58,6 +58,10 @@ impl Queue {
         self.items.pop_front_if(|item| item.batch().is_none())
     }
 
+    pub(in crate::copy::partition) fn shrink(&mut self) {
+        self.items.shrink_to_fit();
+    }
+
     fn pop_front(&mut self) -> Option<Prepared> {
         self.items.pop_front().inspect(|item| self.count_dequeued(item))
     }
