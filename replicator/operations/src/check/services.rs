@@ -1,4 +1,4 @@
-//! The documented limits of managed services that no request reveals. Pure; docs/services has them too.
+//! The documented limits of managed services that no request reveals. Pure; docs/logins.md has them too.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The fewest rules with which Strait works: at the source to read and describe, at the target what docs/guide.md lists.
+//! The fewest rules with which Strait works: at the source to read and describe, at the target what docs/security.md lists.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -47,7 +47,7 @@ fn reading_and_describing_is_enough() {
     pair.assert_copied(&mut strait, Timestamps::Compared, LIMIT).expect("copied");
 }
 
-/// As docs/guide.md lists them; the cluster's before those that let a flow start.
+/// As docs/security.md lists them; the cluster's before those that let a flow start.
 const TARGET_RULES: &[(Resource<'_>, &[&str])] = &[
     (Resource::Cluster, &["DescribeConfigs"]),
     (
