@@ -52,6 +52,14 @@ impl Exchange {
     }
 }
 
+impl Drop for Exchange {
+    fn drop(&mut self) {
+        if self.response.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
+            self.shared.on_abandoned();
+        }
+    }
+}
+
 /// The response to a submitted request.
 pub struct Pending<R> {
     exchange: Exchange,

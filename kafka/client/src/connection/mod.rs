@@ -78,6 +78,7 @@ impl Connection {
     }
 
     pub fn is_closed(&self) -> bool {
+        self.shared.close_if_silent();
         self.shared.closed.load(Ordering::Acquire)
     }
 

@@ -59,6 +59,8 @@ pub(super) struct Shared {
     pub(super) last_transfer: LastTransfer,
     pub(super) closed: AtomicBool,
     close_reason: Mutex<CloseReason>,
+    /// When a caller stopped waiting for a response, if none has arrived since.
+    abandoned_at: Mutex<Option<Instant>>,
     /// Ends the task.
     pub(super) ended: Arc<Notify>,
 }
@@ -84,6 +86,7 @@ impl Shared {
             last_transfer: LastTransfer::default(),
             closed: AtomicBool::new(false),
             close_reason: Mutex::default(),
+            abandoned_at: Mutex::default(),
             ended: Arc::default(),
         }
     }
@@ -129,6 +132,20 @@ impl Shared {
     /// A request is no longer in flight.
     pub(super) fn on_completed(&self) {
         self.in_flight.fetch_sub(1, Ordering::AcqRel);
+        *lock(&self.abandoned_at) = None;
+    }
+
+    pub(super) fn on_abandoned(&self) {
+        lock(&self.abandoned_at).get_or_insert_with(Instant::now);
+    }
+
+    /// Enforces the timeout of a request that nobody awaits. The system sends no keepalive while data is unacknowledged, so a
+    /// connection to a lost machine would otherwise seem open for a quarter of an hour.
+    pub(super) fn close_if_silent(&self) {
+        let overdue = lock(&self.abandoned_at).take_if(|at| at.elapsed() >= self.request_timeout);
+        if overdue.is_some() && self.in_flight.load(Ordering::Acquire) > 0 {
+            self.close("a response timed out");
+        }
     }
 
     pub(super) fn on_throttle(&self, last: Duration) {

@@ -91,3 +91,14 @@ async fn a_transfer_may_take_longer_while_bytes_arrive_but_not_for_ever() {
         assert!(started.elapsed() >= config.request_timeout);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_request_that_nobody_awaits_still_has_its_timeout() {
+    for (script, is_closed) in [(Script::Silent, true), (HONEST, false)] {
+        let (connection, config) = open(&[script]).await;
+        drop(connection.submit(&MetadataRequest::default(), 13).expect("submitted"));
+        assert!(!connection.is_closed());
+        tokio::time::sleep(config.request_timeout).await;
+        assert_eq!(connection.is_closed(), is_closed);
+    }
+}
