@@ -95,6 +95,20 @@ impl Metadata {
             })
     }
 
+    /// Whether a response is older than what is known, as from a broker that has lost contact with the controller or has just started.
+    pub(super) fn is_newer_than(&self, response: &MetadataResponse) -> bool {
+        let has_earlier_epoch = |topic: &MetadataResponseTopic| {
+            let known = topic.name.as_ref().and_then(|name| self.topics.get(name));
+            known.filter(|known| known.id == topic.topic_id).is_some_and(|known| {
+                topic.partitions.iter().any(|new| {
+                    let known = known.partitions.get(&new.partition_index);
+                    known.is_some_and(|known| (0..known.leader_epoch).contains(&new.leader_epoch))
+                })
+            })
+        };
+        response.brokers.is_empty() || response.topics.iter().any(has_earlier_epoch)
+    }
+
     /// Updates from a response: `all_topics` replaces all topics, else only those of the response are replaced.
     pub(super) fn update(&mut self, response: MetadataResponse, all_topics: bool) {
         self.cluster_id = response.cluster_id;
@@ -186,6 +200,29 @@ mod tests {
             let mut changed = topic.clone();
             change(&mut changed);
             assert!(!metadata.has_topic(&changed), "{changed:?}");
+        }
+    }
+
+    #[test]
+    fn a_response_with_an_earlier_leader_epoch_or_without_brokers_is_older() {
+        let response = |topic_id: u8, leader_epoch, brokers| {
+            let (name, topic_id) = (Some("orders".to_owned()), Uuid([topic_id; 16]));
+            let mut topic = MetadataResponseTopic { name, topic_id, ..Default::default() };
+            topic.partitions.push(Default::default());
+            topic.partitions[0].leader_epoch = leader_epoch;
+            let brokers = vec![MetadataResponseBroker::default(); brokers];
+            MetadataResponse { topics: vec![topic], brokers, ..Default::default() }
+        };
+        let mut metadata = Metadata::default();
+        metadata.update(response(1, 5, 1), true);
+        for (case, response, is_older) in [
+            ("the same", response(1, 5, 1), false),
+            ("an earlier epoch", response(1, 4, 1), true),
+            ("no epoch", response(1, -1, 1), false),
+            ("a recreated topic", response(2, 0, 1), false),
+            ("no brokers", response(1, 5, 0), true),
+        ] {
+            assert_eq!(metadata.is_newer_than(&response), is_older, "{case}");
         }
     }
 

@@ -168,7 +168,8 @@ impl Cluster {
     }
 
     /// Asks one broker after the other. A broker whose machine is lost neither answers nor closes its connections, so the next one is
-    /// also asked if the answer is late.
+    /// also asked if the answer is late. An answer that is older than what is known counts only if no broker has a newer one, as after
+    /// a restore of the cluster.
     async fn request_from_known(&self, request: &MetadataRequest) -> Option<MetadataResponse> {
         let patience = if request.topics.is_some() { SILENCE } else { SILENCE_OF_LISTING };
         let (mut ids, mut asked) =
@@ -176,13 +177,21 @@ impl Cluster {
         let ask = |id| async move {
             (id, async { self.connection_to(id).await.ok()?.call(request).await.ok() }.await)
         };
+        let mut older = None;
         loop {
             asked.extend(ids.next().map(ask));
-            let answer =
-                if ids.len() > 0 { timeout(patience, asked.next()).await } else { Ok(asked.next().await) };
-            let Ok(answer) = answer else { continue };
-            let (id, Some(response)) = answer? else { continue };
+            let answer = match ids.len() > 0 || older.is_some() {
+                true => timeout(patience, asked.next()).await,
+                false => Ok(asked.next().await),
+            };
+            let (id, response) = match answer {
+                Ok(Some((id, Some(response)))) => (id, response),
+                Ok(Some((_, None))) => continue,
+                Err(_) if ids.len() > 0 => continue,
+                Ok(None) | Err(_) => return older,
+            };
             match ErrorCode(response.error_code) {
+                ErrorCode::NONE if self.metadata().await.is_newer_than(&response) => older = Some(response),
                 ErrorCode::NONE => {
                     self.inner.last_answered.store(id, Ordering::Relaxed);
                     return Some(response);
