@@ -1,6 +1,6 @@
 //! Coordinators of groups and transactional ids.
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
 use tokio::sync::Mutex;
@@ -65,8 +65,13 @@ impl Cluster {
         for groups in groups.chunks(SINGLE_LOOKUPS_IN_FLIGHT) {
             let keys: Vec<CoordinatorKey> = groups.iter().cloned().map(CoordinatorKey::Group).collect();
             let lookups: Vec<_> = keys.iter().map(|key| self.find_coordinator(key)).collect();
-            let coordinators = try_join_all(lookups).await?;
-            found.extend(groups.iter().cloned().zip(coordinators.into_iter().map(Ok)));
+            for (group, coordinator) in groups.iter().zip(join_all(lookups).await) {
+                let coordinator = match coordinator {
+                    Err(ClientError::Broker { error, .. }) => Err(error),
+                    other => Ok(other?),
+                };
+                found.push((group.clone(), coordinator));
+            }
         }
         Ok(found)
     }
@@ -175,7 +180,12 @@ impl Coordinator {
         highest: i16,
         check: &impl Fn(&R::Response) -> Result<(), BrokerError>,
     ) -> Result<R::Response, ClientError> {
-        let (asked, has_others) = (self.node().await?, self.cluster.metadata().await.brokers.len() > 1);
+        let has_others = self.cluster.metadata().await.brokers.len() > 1;
+        // The broker that is asked for the coordinator can be lost too.
+        if has_others && tokio::time::timeout(SILENCE, self.node()).await.is_err() {
+            self.cluster.refresh(Some(&[])).await?;
+        }
+        let asked = self.node().await?;
         let replaced = async {
             loop {
                 tokio::time::sleep(SILENCE).await;
