@@ -142,7 +142,8 @@ impl Worker<'_> {
         loop {
             let is_new = self.generation < 0;
             let ended = match self.round(reason).await {
-                Ok(()) if is_new && !self.has_fitting_shards() => {
+                // The first assignment does not tell for which site it was made.
+                Ok(()) if is_new && !(self.has_fitting_shards() && self.parts.site.is_empty()) => {
                     Ok("the worker may have inherited the shards of an earlier process")
                 }
                 Ok(()) => self.stay().await,
