@@ -1,7 +1,7 @@
 //! Rate limits. Nothing is fetched while the flow's token bucket is in debt, and the partitions of each table of `topic_settings` take
 //! turns under that table's limit.
 
-use strait_replicator_core::shared_limit::{Fetched, SharedLimit};
+use strait_replicator_core::shared_limit::{BatchSize, Fetched, SharedLimit};
 use strait_replicator_core::token_bucket::TokenBucket;
 use strait_wire::batch::{Entry, closed_batches};
 use strait_wire::message::fetch::PartitionData;
@@ -56,16 +56,16 @@ impl CopyTask {
         else {
             return;
         };
-        let (bytes, batch_bytes) = (record_bytes(data), first_batch_bytes(data));
+        let (bytes, batch) = (record_bytes(data), first_batch(data));
         self.rate_limit.take(bytes);
-        batch_bytes.into_iter().for_each(|bytes| self.rate_limit.note_batch(bytes));
+        batch.into_iter().for_each(|batch| self.rate_limit.note_batch(batch.bytes));
         let Some(limit) = copied.rate_limit.and_then(|table| self.topic_rate_limits.get_mut(table)) else {
             return;
         };
         let end = if data.last_stable_offset >= 0 { data.last_stable_offset } else { data.high_watermark };
-        let has_fallen_behind =
-            copied.session_offset().is_some_and(|offset| (copied.source.end..end).contains(&offset));
-        if limit.on_fetched(Fetched { index, bytes, batch_bytes, has_fallen_behind }, copied.is_throttled) {
+        let behind = copied.session_offset().and_then(|offset| end.saturating_sub(offset).try_into().ok());
+        let fetched = Fetched { index, bytes, batch, offsets_behind: behind.unwrap_or(0) };
+        if limit.on_fetched(fetched, copied.is_throttled) {
             copied.is_throttled = true;
             self.touch(index);
         }
@@ -80,7 +80,7 @@ impl CopyTask {
     pub(super) fn partition_fetch_bytes(&self, index: usize, fetch_offset: i64) -> usize {
         let bytes = self.budget.bounds.partition_fetch_bytes.value;
         let is_behind = || self.copied[index].as_ref().is_some_and(|copied| fetch_offset < copied.source.end);
-        self.topic_rate_limit(index).map_or(bytes, |limit| limit.partition_bytes(bytes, is_behind()))
+        self.topic_rate_limit(index).map_or(bytes, |limit| limit.partition_bytes(index, bytes, is_behind()))
     }
 
     fn topic_rate_limit(&self, index: usize) -> Option<&SharedLimit> {
@@ -93,9 +93,12 @@ impl CopyTask {
     }
 }
 
-fn first_batch_bytes(data: &PartitionData) -> Option<usize> {
+fn first_batch(data: &PartitionData) -> Option<BatchSize> {
     match closed_batches(data.records.clone()?.into_bytes()).next()? {
-        Ok(Entry::Closed(batch)) if !batch.header().attributes.is_control() => Some(batch.size()),
+        Ok(Entry::Closed(batch)) if !batch.header().attributes.is_control() => {
+            let offsets = usize::try_from(batch.header().last_offset_delta).ok()? + 1;
+            Some(BatchSize { bytes: batch.size(), offsets })
+        }
         _ => None,
     }
 }

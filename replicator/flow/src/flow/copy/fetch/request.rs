@@ -19,6 +19,12 @@ const FETCHED_EPOCH_VERSION: i16 = 12;
 /// Id and epoch that ask the broker to keep no session (KIP-227).
 const NO_SESSION: (i32, i32) = (0, -1);
 
+/// Whether the broker is certain to serve the partitions of a session in turn when responses are full. Before Kafka 3.0, it can prefer
+/// the same ones for ever (KAFKA-12330).
+pub(super) fn serves_in_turn(connection: &Connection) -> bool {
+    connection.version_of::<FetchRequest>().is_ok_and(|version| version >= TOPIC_ID_VERSION)
+}
+
 /// A partition in a fetch.
 pub(super) struct Asked {
     pub(super) index: usize,

@@ -12,7 +12,7 @@ use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::{debug, info};
 
 use super::intake::Arrival;
-use super::request::Fetch;
+use super::request::{Fetch, serves_in_turn};
 use crate::flow::copy::partition::record_bytes;
 use crate::flow::copy::{CopyTask, Event};
 
@@ -161,6 +161,11 @@ impl CopyTask {
                     response,
                     LeaderSessions::told_at_ms(fetch.sent_at_ms, now_ms),
                 );
+                let (broker, side) = self.sources.get(id);
+                // A full request begins with another partition each time.
+                if self.rate_limit.is_in_debt() && !broker.connection.as_ref().is_none_or(serves_in_turn) {
+                    side.sessions.reset();
+                }
             }
             Ok(response) => {
                 side.sessions.on_refused(session, now_ms);
