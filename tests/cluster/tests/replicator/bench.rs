@@ -64,6 +64,7 @@ fn live_traffic_is_measured_through_tls_and_both_proxies() {
 
 /// The benchmark itself fails if a remote topic lacks a replica, or if a record is missing.
 #[test]
+#[ignore = "starts four nodes of Apache Kafka"]
 fn live_traffic_is_measured_on_a_target_with_three_replicas() {
     let options =
         "--target-replicas 3 --topics 10 --partitions 3 --rates 200 --warm-up 1s --for 2s --rounds 1";
