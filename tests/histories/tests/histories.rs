@@ -26,6 +26,11 @@ fn histories_with_schemas_have_no_failure() {
 }
 
 #[test]
+fn histories_with_workers_at_two_sites_have_no_failure() {
+    run(&["search", "--first", "8000000", "--count", "2"]);
+}
+
+#[test]
 fn a_history_repeats_exactly() {
     run(&["search", "--count", "3", "--twice", "--jobs", "1"]);
 }
