@@ -76,16 +76,19 @@ impl SharedLimit {
         self.bucket.take(fetched.bytes);
         fetched.batch.into_iter().for_each(|batch| self.bucket.note_batch(batch.bytes));
         self.last_batch = fetched.batch.or(self.last_batch);
-        let expected = match fetched.bytes {
-            _ if is_waiting => None,
-            0 if fetched.offsets_behind > 0 => Some(self.on_passed_over(fetched)),
-            bytes => {
-                self.passed_over.remove(&fetched.index);
-                (bytes > 0 && (self.bucket.is_in_debt() || self.has_waiting())).then_some(bytes)
-            }
-        };
-        self.waiting.extend(expected.map(|bytes| (fetched.index, bytes)));
-        expected.is_some()
+        if is_waiting {
+            return false;
+        }
+        if fetched.bytes == 0 && fetched.offsets_behind > 0 {
+            // It has not had its turn yet.
+            let expected = self.on_passed_over(fetched);
+            self.waiting.push_front((fetched.index, expected));
+            return true;
+        }
+        self.passed_over.remove(&fetched.index);
+        let must_wait = fetched.bytes > 0 && (self.bucket.is_in_debt() || self.has_waiting());
+        self.waiting.extend(must_wait.then_some((fetched.index, fetched.bytes)));
+        must_wait
     }
 
     /// The partition's allowance was too small for a batch. Returns the expected size of its next response.
