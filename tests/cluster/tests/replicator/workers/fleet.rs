@@ -191,6 +191,8 @@ impl Fleet {
     }
 
     fn ends(&self) -> Result<Vec<i64>> {
+        // librdkafka would otherwise ask a lost leader for minutes.
+        self.client.fetch_metadata(Some(REMOTE), Duration::from_secs(2))?;
         let mut asked = rdkafka::TopicPartitionList::new();
         (0..PARTITIONS)
             .try_for_each(|partition| asked.add_partition_offset(REMOTE, partition, rdkafka::Offset::End))?;
