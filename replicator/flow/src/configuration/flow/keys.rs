@@ -266,7 +266,7 @@ keys! {
             /// Number of shards into which the flow's partitions are divided. 0 means 1, or with `worker_group` at least 12 and
             /// two for each worker. Each shard gets an equal part of `rate_limit_bytes`. All workers must use the same number.
             shares as "shards": u16 = 0, former: Some("shares"), range: 0..=MOST_SHARES as i64,
-                allowed: "0 to 1000; 0: automatic", example: "24";
+                allowed: "0 to 1000; 0: 12 with `worker_group`, 1 without", example: "24";
             /// Maximum bytes per second that the flow reads; 0 means no limit.
             rate_limit_bytes: u64 = 0, range: 0..=i64::MAX, allowed: "bytes a second; 0 sets no limit",
                 example: "10485760", is_live: true;
