@@ -276,10 +276,9 @@ fn follow(shard: &Shard, live: &watch::Sender<Arc<LiveFlow>>, newest: &FlowSetti
     }
 }
 
-/// The clusters of a flow, by connections of its part's own, and the state topic.
+/// The clusters of a flow, by connections of its part's own.
 struct Ready {
     ends: FlowClusters,
-    state: StateTopic,
     /// Source and target are the same.
     is_one_cluster: bool,
 }
@@ -300,8 +299,8 @@ async fn claim(parts: &ShardContext) -> Result<(Ready, Ownership), StartError> {
     known(&mut parts.settings.clone()).await.map_err(StartError::Settings)?;
     let (shard, instance) = (parts.shard.clone(), parts.instance.clone());
     let shared = (parts.liveness.clone(), parts.renewals.clone());
-    let ownership = Ownership::acquire(state.clone(), shard, instance, shared, parts.status.clone()).await?;
-    Ok((Ready { ends, state, is_one_cluster }, ownership))
+    let ownership = Ownership::acquire(state, shard, instance, shared, parts.status.clone()).await?;
+    Ok((Ready { ends, is_one_cluster }, ownership))
 }
 
 async fn connect(cluster: &configuration::Cluster) -> Result<Cluster, ClientError> {

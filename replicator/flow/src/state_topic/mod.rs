@@ -29,6 +29,7 @@ use strait_replicator_core::topic_plan::internal_replicas;
 use strait_wire::batch::BatchError;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -139,6 +140,8 @@ pub struct StateTopic {
     has_unanswered_position: Arc<AtomicBool>,
     /// The topic's `delete.retention.ms`, once it was needed.
     tombstone_lifetime_ms: Arc<OnceLock<i64>>,
+    /// The only topic id under which this handle writes.
+    claimed_id: Option<watch::Receiver<Uuid>>,
 }
 
 struct Leader {
@@ -185,7 +188,14 @@ impl StateTopic {
             published_ids: PublishedIds::default(),
             has_unanswered_position: Arc::default(),
             tombstone_lifetime_ms: Arc::default(),
+            claimed_id: None,
         }
+    }
+
+    /// A handle that writes only to the topic that has a shard's claim. Generations begin again in a recreated topic, so nothing there
+    /// would keep the records of an earlier owner from replacing those of a new one.
+    pub(crate) fn only_with_id(&self, claimed_id: watch::Receiver<Uuid>) -> Self {
+        Self { claimed_id: Some(claimed_id), ..self.clone() }
     }
 
     /// Asks the cluster whether the topic is there.

@@ -51,7 +51,7 @@ const SAID_RECORDS: u32 = 10;
 #[derive(Default)]
 pub struct StateView {
     pub state: State,
-    pub(super) topic_id: Uuid,
+    pub(crate) topic_id: Uuid,
     pub(super) next_offset: i64,
     /// Of the batch before `next_offset`; -1 when there is none.
     pub(super) leader_epoch: i32,
@@ -313,7 +313,7 @@ impl StateTopic {
         view.has_gap |= !is_copied;
     }
 
-    fn lost(&self, reason: String) -> StateError {
+    pub(super) fn lost(&self, reason: String) -> StateError {
         StateError::Lost { topic: self.name(), reason }
     }
 }

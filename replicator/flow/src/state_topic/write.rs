@@ -69,7 +69,7 @@ impl StateTopic {
         sequence: Sequence,
         records: &[(Key, Value)],
     ) -> Result<(), StateError> {
-        let leader = self.leader().await?;
+        let leader = self.leader_for_writes().await?;
         let (records, mut next) = (encoded(records), sequence);
         let mut rest = &records[..];
         while let Some((records, behind)) = self.batch_limit.next(rest) {
@@ -200,12 +200,25 @@ impl StateTopic {
             Ok(ProduceOutcome::Ambiguous { error } | ProduceOutcome::NotSent { error }) => {
                 Written::NotYet(error.to_string())
             }
+            Err(error @ StateError::Lost { .. }) => {
+                // The caller may try again at once.
+                tokio::time::sleep(WRITE_BACKOFF).await;
+                return Err(error);
+            }
             Err(error) => Written::NotYet(error.to_string()),
         })
     }
 
-    async fn try_write(&self, records: RecordData) -> Result<ProduceOutcome, StateError> {
+    async fn leader_for_writes(&self) -> Result<Leader, StateError> {
         let leader = self.leader().await?;
+        if self.claimed_id.as_ref().is_some_and(|claimed| *claimed.borrow() != leader.topic_id) {
+            return Err(self.lost("it was recreated after the last renewal of the lease".to_owned()));
+        }
+        Ok(leader)
+    }
+
+    async fn try_write(&self, records: RecordData) -> Result<ProduceOutcome, StateError> {
+        let leader = self.leader_for_writes().await?;
         let (connection, topic_id) = (&leader.connection, leader.topic_id);
         let produced = strait_client::produce_once(
             connection,

@@ -14,6 +14,7 @@ use strait_replicator_core::lease::{self, LeaseTerms};
 use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Owner, State, Value};
+use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -64,6 +65,8 @@ struct Claim {
     shard: Shard,
     owner: Owner,
     lease: watch::Sender<Lease>,
+    /// The id of the state topic in which the claim was last found.
+    topic_id: watch::Sender<Uuid>,
     /// When the part itself last waited for its lease: the lease of one that hangs is not renewed.
     awake_at: StdMutex<Instant>,
     is_released: AtomicBool,
@@ -181,6 +184,7 @@ impl Ownership {
                 shard: shard.clone(),
                 owner: claim,
                 lease: watch::Sender::new(lease),
+                topic_id: watch::Sender::new(view.topic_id),
                 awake_at: StdMutex::new(looked_at),
                 is_released: AtomicBool::new(false),
                 published_ids: state.published_ids.clone(),
@@ -212,6 +216,11 @@ impl Ownership {
 
     pub(super) fn lease(&self) -> watch::Receiver<Lease> {
         self.claim.lease.subscribe()
+    }
+
+    /// The state topic for everything that the shard writes as its owner.
+    pub(super) fn state_topic(&self) -> StateTopic {
+        self.state.only_with_id(self.claim.topic_id.subscribe())
     }
 
     /// Keeps the lease valid until another instance has taken the part over.
@@ -279,7 +288,7 @@ impl Ownership {
         let released = owner.released();
         let records =
             is_clean.then(|| released.clean_stop_record(shard)).into_iter().chain([released.record(shard)]);
-        if let Err(error) = self.state.write(records.collect()).await {
+        if let Err(error) = self.state_topic().write(records.collect()).await {
             warn!(flow = %shard, %error, "failed to release this instance's lease on the flow, so a standby instance can take over only after the lease has expired");
         }
     }
@@ -331,6 +340,8 @@ impl Renewed {
                 records.extend(
                     claim.published_ids.missing_from(known).into_iter().filter(|(_, id)| is_set_apart(id)),
                 );
+            } else if !claim.lease.borrow().is_state_lost {
+                claim.topic_id.send_replace(self.view.topic_id);
             }
             is_ours
         });

@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::rc::Rc;
 use std::sync::Arc;
 
 use strait_replicator_core::rewrite::SchemaIds;
@@ -22,14 +21,6 @@ pub(in crate::flow) struct KnownSchemaIds {
 }
 
 impl KnownSchemaIds {
-    /// For a copy task that starts. The target may have lost its data and its registry, so records wait for the next pass.
-    pub(in crate::flow) fn cleared(self: &Rc<Self>) -> Rc<Self> {
-        if !self.ids.take().is_empty() {
-            self.wants_pass.notify_one();
-        }
-        Rc::clone(self)
-    }
-
     /// A partition reports its id again with each attempt, but only the first one starts a pass.
     pub(in crate::flow) fn on_missed(&self, id: i32, is_first_attempt: bool) {
         let mut missed = self.missed.borrow_mut();

@@ -45,11 +45,11 @@ const DECOMPRESSION_LIMIT: DecompressionLimit = DecompressionLimit(256 << 20);
 /// Makes the tasks of a shard that this instance owns, from the flow's records in the state topic.
 pub(super) async fn start(
     context: &ShardContext,
-    Ready { ends: clusters, state, is_one_cluster }: Ready,
+    Ready { ends: clusters, is_one_cluster }: Ready,
     ownership: &Ownership,
     failed_commits: Rc<RefCell<FailedCommits>>,
 ) -> Result<Running, StartError> {
-    let (shard, generation) = (context.shard.clone(), ownership.generation);
+    let (shard, generation, state) = (context.shard.clone(), ownership.generation, ownership.state_topic());
     let flow = with_former_names(context.flow.clone(), &clusters).await?;
     let chunk_topic = ChunkTopic::new(
         clusters.target.clone(),
@@ -173,7 +173,7 @@ impl Shared {
             hand_over: hand_over(flow, &target),
             map_topic: self.chunk_topic.clone(),
             chunks,
-            schema_ids: self.schema_ids.cleared(),
+            schema_ids: self.schema_ids.clone(),
             rack: self.context.source.client_rack.clone(),
             refresh: self.refresh.clone(),
             losses: self.losses.clone(),
