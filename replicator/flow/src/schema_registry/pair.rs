@@ -83,6 +83,12 @@ impl RegistryPair {
         }
     }
 
+    /// Lets the next pass ask again for all ids at the target. If another daemon has refilled that registry, it has the same subjects
+    /// as before, and any of its ids may be the same by chance.
+    pub(crate) fn expire_target_ids(&self) {
+        self.target.memory().registered.expire_all(unix_ms());
+    }
+
     /// Lets the next pass read the subjects that have these ids at the source.
     pub(crate) async fn expire_subjects_of(&self, ids: &BTreeSet<i32>) -> Result<(), RegistryError> {
         if !self.source.memory().versions.is_empty() {

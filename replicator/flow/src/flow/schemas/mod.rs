@@ -67,6 +67,8 @@ struct Kept {
     samples: Samples,
     /// Copies stay wrong after a translated id has changed.
     changed_id: Option<String>,
+    /// A shard restarts when its target has lost data, so it trusts no id that the daemon had learned before.
+    has_expired_earlier_ids: bool,
 }
 
 impl SchemaTask {
@@ -136,6 +138,9 @@ impl SchemaTask {
         kept.metadata = metadata.or(kept.metadata.take());
         if flow.schema_ids == SchemaIdMode::Same {
             return import(&pair).await;
+        }
+        if !std::mem::replace(&mut kept.has_expired_earlier_ids, true) {
+            pair.expire_target_ids();
         }
         pair.expire_subjects_of(&missed).await?;
         let ids = self.known.ids.borrow().keys().copied().chain(missed).collect();
