@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Counts, FlowStatus, PartitionStatus};
+use super::{Counts, FlowStatus, PartitionStatus, Subject};
 
 /// What was copied of the partitions of each topic.
 pub type ByTopic = BTreeMap<String, BTreeMap<i32, Counts>>;
@@ -31,7 +31,13 @@ impl<'a> Rpo<'a> {
                 *of_topic = worst(*of_topic, of_partition(partition, counted, since_proven, now_ms));
             }
         }
-        Self { by_topic, otherwise: flow.lag_seconds.is_none().then_some(since_proven).flatten() }
+        // Other workers keep copying after what they have stored, so its age is no lag unless the source is lost.
+        let is_copied_by_others =
+            flow.runs_elsewhere && flow.errors.iter().all(|error| error.subject != Subject::Source);
+        Self {
+            by_topic,
+            otherwise: since_proven.filter(|_| flow.lag_seconds.is_none() && !is_copied_by_others),
+        }
     }
 
     pub fn of_topic(&self, topic: &str) -> Option<f64> {
@@ -84,6 +90,7 @@ fn of_partition(
 mod tests {
     use std::time::Duration;
 
+    use strait_replicator_core::copy::StateName;
     use tokio::time::Instant;
 
     use super::*;
@@ -140,6 +147,15 @@ mod tests {
         assert_eq!(of_flow(), None);
         status.update("a--b", |flow| flow.proven_at_ms = Some(40_000));
         assert_eq!(of_flow(), Some(60.0));
+    }
+
+    #[test]
+    fn a_worker_without_shards_does_not_know_the_lag() {
+        let status = DaemonStatus::default();
+        status.add("a--b", "a", "b");
+        status.update("a--b", |flow| (flow.state, flow.proven_at_ms) = (StateName::Standby, Some(40_000)));
+        let flow = status.flow("a--b").expect("the flow");
+        assert_eq!(Rpo::of(&flow, &ByTopic::new(), 100_000).of_flow(), None);
     }
 
     #[test]
