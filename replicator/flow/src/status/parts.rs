@@ -215,10 +215,7 @@ impl FlowStatus {
         self.measure_partitions();
         let parts = &self.parts;
         merged.state = parts.state().unwrap_or(self.state);
-        merged.is_synced_elsewhere = match parts.running.iter().find(|(shard, _)| shard.is_first()) {
-            Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
-            None => !parts.running.is_empty() || merged.state == StateName::Standby,
-        };
+        merged.is_synced_elsewhere = self.leaves_first_shard_to_others();
         let own = parts
             .running
             .values()
@@ -277,6 +274,13 @@ impl FlowStatus {
         merged.last_error = merged.last_error.or_else(|| self.moved_topics_problem.clone());
         merged.last_error_at_ms = merged.errors.first().map(|error| error.at_ms);
         merged
+    }
+
+    fn leaves_first_shard_to_others(&self) -> bool {
+        match self.parts.running.iter().find(|(shard, _)| shard.is_first()) {
+            Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
+            None => !self.parts.running.is_empty() || self.state == StateName::Standby,
+        }
     }
 
     /// Shares of a flow often meet the same error.
@@ -376,6 +380,11 @@ impl DaemonStatus {
     pub fn states(&self) -> BTreeMap<String, StateName> {
         let clusters = self.clusters().clone();
         self.lock().iter().map(|(id, flow)| (id.clone(), flow.state_now(&clusters))).collect()
+    }
+
+    /// Whether another daemon syncs the flow's topics, groups and ACLs.
+    pub fn is_synced_elsewhere(&self, flow: &str) -> bool {
+        self.lock().get(flow).is_some_and(FlowStatus::leaves_first_shard_to_others)
     }
 
     /// Changes one part's status; unknown flows are ignored.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use strait_failover::operation::{Operation, Side};
 use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
-use crate::control::{ControlError, Document, OPERATION};
+use crate::control::{ControlError, Document};
 use crate::failover::FailoverContext;
 
 const RUNNER: &Document<RunnerRecord> = &Document::new("operation-runner");
@@ -23,29 +23,29 @@ struct RunnerRecord {
     renewals: u64,
 }
 
-/// What is known of operations that others may carry out.
+/// For each flow, how long its operation and the record of the runner have stayed the same.
 #[derive(Default)]
-pub(super) struct Candidates(BTreeMap<String, LeaseWatch<RunnerRecord, Instant>>);
+pub(super) struct Candidates(BTreeMap<String, LeaseWatch<(String, RunnerRecord), Instant>>);
 
 impl Candidates {
-    /// Whether this daemon is to carry a flow's operation out.
-    pub(super) fn may_run(&mut self, context: &FailoverContext, flow: &str) -> bool {
-        let record = context.control.intact_document(flow, RUNNER).unwrap_or_default();
-        if record.instance == context.instance {
+    /// Whether this daemon is to carry the operation out.
+    pub(super) fn may_run(&mut self, context: &FailoverContext, operation: &Operation) -> bool {
+        let record = context.control.intact_document(&operation.flow, RUNNER).unwrap_or_default();
+        // What an earlier operation left says nothing of this one.
+        let is_taken = operation.id == record.operation;
+        if record.instance == context.instance && (is_taken || !is_synced_elsewhere(context, operation)) {
             return true;
         }
-        let operation = context.control.intact_document(flow, OPERATION);
-        // What an earlier operation left says nothing of this one.
-        let is_taken = operation.as_ref().is_some_and(|operation| operation.id == record.operation);
-        let read = ReadTime::at(Instant::now());
-        let watch =
-            self.0.entry(flow.to_owned()).or_insert_with(|| LeaseWatch::new(TERMS, record.clone(), read));
-        watch.observe(record, read);
+        let (seen, read) = ((operation.id.clone(), record), ReadTime::at(Instant::now()));
+        let watch = self
+            .0
+            .entry(operation.flow.clone())
+            .or_insert_with(|| LeaseWatch::new(TERMS, seen.clone(), read));
+        watch.observe(seen, read);
         if is_taken {
             return watch.is_abandoned();
         }
-        operation.is_some_and(|operation| is_preferred(context, &operation))
-            || watch.unchanged_for() >= LEFT_TO_OTHERS
+        is_preferred(context, operation) || watch.unchanged_for() >= LEFT_TO_OTHERS
     }
 }
 
@@ -96,10 +96,19 @@ impl Lease {
 
 /// Only the daemon that syncs the groups and ACLs from the side that clients leave can run their last sync.
 fn is_preferred(context: &FailoverContext, operation: &Operation) -> bool {
-    let Some(flow) = context.applied_flow(&operation.flow) else { return false };
-    let outgoing = if operation.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
-    if context.applied_flow(&outgoing).is_none_or(|outgoing| outgoing.paused) {
-        return context.flows.get(&operation.flow).is_some();
+    match outgoing_flow(context, operation) {
+        Some(outgoing) => context.synced_here(&outgoing).is_some(),
+        None => context.flows.get(&operation.flow).is_some(),
     }
-    context.synced_here(&outgoing).is_some()
+}
+
+fn is_synced_elsewhere(context: &FailoverContext, operation: &Operation) -> bool {
+    outgoing_flow(context, operation).is_some_and(|outgoing| context.status.is_synced_elsewhere(&outgoing))
+}
+
+/// The id of the flow that copies from the side that clients leave, unless it is paused.
+fn outgoing_flow(context: &FailoverContext, operation: &Operation) -> Option<String> {
+    let flow = context.applied_flow(&operation.flow)?;
+    let outgoing = if operation.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
+    context.applied_flow(&outgoing).is_some_and(|outgoing| !outgoing.paused).then_some(outgoing)
 }

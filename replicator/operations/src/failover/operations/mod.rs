@@ -279,7 +279,7 @@ impl FailoverOperations {
                 if self.context.is_away(&flow.target) && self.is_overtaken(flow, &operation) {
                     continue;
                 }
-                if candidates.may_run(&self.context, &id) && self.take(&id) {
+                if candidates.may_run(&self.context, &operation) && self.take(&id) {
                     tasks.push(Box::pin(self.continue_operation(flow.clone(), operation)));
                 }
             }
