@@ -330,13 +330,17 @@ impl<'a> Search<'a> {
             Some(copied) => copied,
             None => self.leg.copied_beyond(&[(place.clone(), position.clone())]).await?[place],
         };
+        if copied == 0 {
+            return Ok(None);
+        }
         let source = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
-        let (kept, lost_from) = pass(&source, position.source_offset, copied).await?;
+        let (from, start) = (position.source_offset, self.source_start(place).await?);
+        let (kept, lost_from) = pass(&source, start, from, copied).await?;
         if kept == copied {
             return Ok(None);
         }
-        let (_, refill_from) =
-            pass(&self.leg.target_reader(place).committed(), position.target_offset, kept).await?;
+        let (target, start) = (self.leg.target_reader(place).committed(), self.target_start(place).await?);
+        let (_, refill_from) = pass(&target, start, position.target_offset, kept).await?;
         Ok(Some(Damage::new(lost_from, refill_from)))
     }
 
@@ -387,11 +391,18 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Reads up to `records` records. Returns how many there were, and the offset that follows them.
-pub(super) async fn pass(reader: &PartitionReader, from: i64, records: i64) -> Result<(i64, i64), NotDone> {
-    let (mut passed, mut next) = (0, from);
-    if records > 0 {
-        read_from(reader, from, |record| {
+/// Reads up to `records` records. Returns how many there were, and the offset that follows them. Each offset below the `log_start`
+/// counts as a record, because a log has not lost what retention has deleted.
+pub(super) async fn pass(
+    reader: &PartitionReader,
+    log_start: i64,
+    from: i64,
+    records: i64,
+) -> Result<(i64, i64), NotDone> {
+    let deleted = (log_start - from).min(records).max(0);
+    let (mut passed, mut next) = (deleted, from + deleted);
+    if passed < records {
+        read_from(reader, next, |record| {
             (passed, next) = (passed + 1, record.offset + 1);
             passed < records
         })

@@ -175,8 +175,7 @@ async fn copied_until(
     let passed = read_each(beyond, |(place, beyond)| async move {
         let (reader, offset) =
             (leg.copied_reader(&place).committed().without(producers.clone()), stored[&place]);
-        let deleted = starts.get(&place).map_or(0, |start| start - offset).min(beyond).max(0);
-        let (_, next) = pass(&reader, offset + deleted, beyond - deleted).await?;
+        let (_, next) = pass(&reader, starts.get(&place).copied().unwrap_or(offset), offset, beyond).await?;
         Ok((place, next))
     })
     .await?;
