@@ -20,8 +20,8 @@ use crate::failover::verification::Verifications;
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// Of each partition, at the end of an operation.
 const COMPARED_RECORDS: u64 = 1_000;
-/// The reverse flow is nearly level when it is behind by no more.
-const NEARLY_LEVEL_SECONDS: f64 = 2.0;
+/// A flow is nearly level if it needs no longer than this to copy what its source has now.
+const NEARLY_LEVEL: Duration = Duration::from_secs(2);
 
 impl Steps {
     pub(super) async fn await_quiet(&self, direction: Direction, operation: &Operation) -> Tried {
@@ -91,16 +91,23 @@ impl Steps {
         let leg = self.leg(direction).await?;
         check_partition_counts(&leg).await?;
         leg.check_target_kept_copy(&self.context).await?;
-        let status = self.context.status.summary(&leg.flow.id());
-        let lag = status.as_ref().and_then(|status| status.lag_seconds);
-        if lag.is_some_and(|seconds| seconds <= NEARLY_LEVEL_SECONDS) {
-            return unchanged(format!("{} has nearly caught up", leg.flow.id()));
-        }
+        // The status cannot tell: it has only this worker's partitions, and shows no lag for a burst that has just arrived.
         let ends = leg.ends_to_copy().await?;
-        let behind = leg.behind(&self.context, &ends).await?;
-        if behind.is_empty() {
-            return unchanged(format!("{} has caught up", leg.flow.id()));
-        }
+        let runs_elsewhere =
+            self.context.status.summary(&leg.flow.id()).is_none_or(|status| status.runs_elsewhere);
+        let until_stored =
+            Duration::from_millis(if runs_elsewhere { leg.flow.position_interval_ms } else { 0 });
+        let deadline = Instant::now() + NEARLY_LEVEL + until_stored;
+        let behind = loop {
+            let is_last_look = Instant::now() >= deadline;
+            let behind = leg.behind(&self.context, &ends).await?;
+            if behind.is_empty() {
+                return unchanged(format!("{} has nearly caught up", leg.flow.id()));
+            } else if is_last_look {
+                break behind;
+            }
+            tokio::time::sleep(self.scale().apply(LOOK_INTERVAL)).await;
+        };
         let copied = leg.positions(&self.context).await?.values().sum();
         Err(NotDone::not_yet(format!("{} is behind: {}", leg.flow.id(), named(&behind))).at(copied))
     }

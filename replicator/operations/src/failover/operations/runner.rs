@@ -180,8 +180,8 @@ impl Runner {
     async fn attempt(&mut self, lease: &Lease, step: Step) -> Result<Attempts, Stopped> {
         let scale = self.steps.scale();
         let (limit, attempt_limit) = self.limits(step, scale);
-        // Each attempt lists the topics again, which must not slow down the start that it waits for.
-        let pause = if starts_flow(step) { scale.apply(RETRY_INTERVAL) } else { RETRY_INTERVAL };
+        // Each attempt lists the topics again, which must not slow down the flow that it waits for.
+        let pause = scale.apply(RETRY_INTERVAL);
         let (mut progressed_at, mut reached) = (Instant::now(), 0);
         loop {
             let found_before = self.findings.clone();
