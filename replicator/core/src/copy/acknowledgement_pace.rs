@@ -42,10 +42,10 @@ impl AcknowledgementPace {
         let service_ms =
             elapsed_ms.saturating_sub(round_trip_ms).min(now_ms.saturating_sub(self.answered_at_ms));
         self.answered_at_ms = now_ms;
-        self.trial.on_response(
-            Carried { bytes: load.bytes, is_behind: load.is_behind, is_combined: load.is_combined },
-            now_ms,
-        );
+        // A large request can take the whole backlog of its few partitions, while many others wait for their turn.
+        let is_behind = load.is_behind || load.bytes >= LARGEST_SLOW_BYTES;
+        self.trial
+            .on_response(Carried { bytes: load.bytes, is_behind, is_combined: load.is_combined }, now_ms);
         if service_ms < SLOW_MS
             || load.bytes as u64 / service_ms >= FAST_BYTES_PER_MS
             || load.backlogged as u64 / service_ms >= FAST_BATCHES_PER_MS

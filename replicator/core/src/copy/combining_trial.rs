@@ -12,6 +12,8 @@ const MOST_CLOSED_RESPONSES: u32 = 8;
 const LEAST_GAIN: f64 = 1.5;
 /// After a trial without that gain, batches stay closed for this time. It doubles with each further one, up to the second value.
 const PAUSE_MS: (u64, u64) = (2_000, 64_000);
+/// A broker warms up, so closed batches are measured again after a gain. The requests in between double each time, up to so many times.
+const MOST_DOUBLINGS: u32 = 5;
 
 /// What an answered request carried. See [`RequestLoad`](super::RequestLoad).
 #[derive(Clone, Copy, Debug)]
@@ -37,14 +39,24 @@ pub(super) struct CombiningTrial {
     behind_since_ms: Option<u64>,
     pause_ms: u64,
     closed_until_ms: u64,
+    /// The combined requests that were answered since the last closed one.
+    combined_in_a_row: u32,
+    doublings: u32,
+    /// The closed requests that the next comparison still needs.
+    awaited_closed: u32,
 }
 
 impl CombiningTrial {
     pub(super) fn allows_combining(self, now_ms: u64) -> bool {
-        now_ms >= self.closed_until_ms
+        now_ms >= self.closed_until_ms && self.awaited_closed == 0
     }
 
     pub(super) fn on_response(&mut self, request: Carried, now_ms: u64) {
+        if request.is_combined {
+            self.combined_in_a_row = self.combined_in_a_row.saturating_add(1);
+        } else {
+            (self.combined_in_a_row, self.awaited_closed) = (0, self.awaited_closed.saturating_sub(1));
+        }
         let since_ms = std::mem::replace(&mut self.behind_since_ms, request.is_behind.then_some(now_ms));
         let Some(since_ms) = since_ms.filter(|_| request.is_behind) else {
             // Combined requests that keep up with the source need no further proof.
@@ -70,7 +82,12 @@ impl CombiningTrial {
             || combined.bytes * closed.ms >= LEAST_GAIN * closed.bytes * combined.ms
         {
             self.pause_ms = 0;
+            if self.awaited_closed == 0 && self.combined_in_a_row >= RESPONSES << self.doublings {
+                (self.closed, self.awaited_closed) = (Sample::default(), RESPONSES);
+                self.doublings = (self.doublings + 1).min(MOST_DOUBLINGS);
+            }
         } else if self.allows_combining(now_ms) {
+            self.doublings = 0;
             self.pause_ms = (2 * self.pause_ms).clamp(PAUSE_MS.0, PAUSE_MS.1);
             self.closed_until_ms = now_ms + self.pause_ms;
         }
@@ -99,5 +116,18 @@ mod tests {
         assert_eq!(combined_percent(20, 500_000, true), 99, "a broker that waits for its followers");
         assert!(combined_percent(1, 40_000, true) <= 2, "a cold broker");
         assert_eq!(combined_percent(1, 40_000, false), 99, "requests that keep up with the source");
+    }
+
+    #[test]
+    fn a_broker_that_has_warmed_up_is_no_gain_of_combining() {
+        let (mut trial, mut now_ms, mut combined) = (CombiningTrial::default(), 0, 0);
+        for count in 0..200 {
+            let is_combined = count >= 8 && trial.allows_combining(now_ms);
+            let bytes = if is_combined { 4_000_000 } else { 400_000 };
+            now_ms += bytes / if count < 8 { 4_000 } else { 40_000 };
+            combined += u32::from(is_combined);
+            trial.on_response(Carried { bytes: bytes as usize, is_behind: true, is_combined }, now_ms);
+        }
+        assert_eq!(combined, 2 * RESPONSES);
     }
 }
