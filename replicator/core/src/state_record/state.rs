@@ -1,5 +1,6 @@
 //! The state topic's records applied in the order of the log.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Key, StoredPosition, Value};
@@ -59,13 +60,21 @@ impl State {
                 }
                 *self.lease_renewals.entry(flow.clone()).or_default() += 1;
             }
-            (Key::Position { flow, .. }, Value::Position(position))
-                if self.first_valid_generation(flow).is_some_and(|first| position.generation < first)
-                    && self.entries.contains_key(&key) =>
-            {
+            (Key::Position { flow, .. }, Value::Position(StoredPosition { generation, .. })) => {
+                let (generation, first_valid) = (*generation, self.first_valid_generation(flow));
+                // Nearly all records are positions, and comparing their keys is slow, so each is looked up only once.
+                match self.entries.entry(key) {
+                    Entry::Vacant(place) => _ = place.insert(value),
+                    Entry::Occupied(mut known) => {
+                        let has_newer =
+                            matches!(known.get(), Value::Position(known) if generation < known.generation);
+                        if !has_newer && Some(generation) >= first_valid {
+                            known.insert(value);
+                        }
+                    }
+                }
                 return;
             }
-            (Key::Position { .. }, Value::Position(position)) if self.has_newer(&key, position) => return,
             (Key::Producer { transactional: false, .. }, Value::Producer { .. })
                 if self.is_taken(&key, &value) =>
             {
@@ -90,11 +99,6 @@ impl State {
     fn first_valid_generation(&self, flow: &str) -> Option<i64> {
         let owner = self.owner(flow)?;
         Some(self.displaced.get(flow).copied().unwrap_or(owner.generation))
-    }
-
-    /// A later owner wrote the partition's position.
-    fn has_newer(&self, key: &Key, position: &StoredPosition) -> bool {
-        matches!(self.get(key), Some(Value::Position(known)) if position.generation < known.generation)
     }
 
     /// Another producer id is published for the same target.

@@ -20,8 +20,16 @@ pub(super) struct Measured {
 
 type Ends = BTreeMap<String, BTreeMap<i32, SourceEnd>>;
 
-fn end_of(ends: &Ends, partition: &PartitionStatus) -> Option<SourceEnd> {
-    ends.get(&partition.topic)?.get(&partition.partition).copied()
+/// Finds the measured ends of partitions. Those of a topic follow each other, so each topic is looked up once.
+fn end_finder(ends: &Ends) -> impl FnMut(&PartitionStatus) -> Option<SourceEnd> {
+    let (mut topic, mut of_topic) = (String::new(), None::<&BTreeMap<i32, SourceEnd>>);
+    move |partition: &PartitionStatus| {
+        if topic != partition.topic {
+            topic.clone_from(&partition.topic);
+            of_topic = ends.get(&topic);
+        }
+        of_topic?.get(&partition.partition).copied()
+    }
 }
 
 impl FlowStatus {
@@ -34,8 +42,9 @@ impl FlowStatus {
     pub(super) fn measure_partitions(&mut self) {
         let now = (Instant::now(), unix_ms());
         self.parts.see_answers();
+        let mut end_of = end_finder(&self.measured.ends);
         for partition in self.parts.partitions_mut().chain(self.measured.partitions.iter_mut().flatten()) {
-            partition.measure(end_of(&self.measured.ends, partition), now);
+            partition.measure(end_of(partition), now);
         }
     }
 }
@@ -46,13 +55,19 @@ impl DaemonStatus {
         self.lock().get(flow).is_some_and(|flow| flow.parts.have_partitions())
     }
 
+    /// How many partitions of a flow this daemon lists. Unlike a summary, this does not compute their lag.
+    pub fn partition_count(&self, flow: &str) -> usize {
+        self.lock().get(flow).map_or(0, |flow| flow.listed().count())
+    }
+
     /// Partitions of which the source's end was not told for so long.
     pub(crate) fn unmeasured(&self, flow: &str, age: Duration) -> Vec<(String, i32)> {
         let (mut flows, now) = (self.lock(), Instant::now());
         let Some(flow) = flows.get_mut(flow) else { return Vec::new() };
         flow.parts.see_answers();
         let is_old = |end: Option<SourceEnd>| end.is_none_or(|end| now.duration_since(end.at) >= age);
-        let old = flow.listed().filter(|one| is_old(one.end) && is_old(end_of(&flow.measured.ends, one)));
+        let mut end_of = end_finder(&flow.measured.ends);
+        let old = flow.listed().filter(|one| is_old(one.end) && is_old(end_of(one)));
         old.map(|partition| (partition.topic.clone(), partition.partition)).collect()
     }
 

@@ -77,8 +77,7 @@ impl FailoverContext {
 
     /// How much more time the work on a flow's pair gets, by the partitions that this daemon knows of.
     pub(super) fn scale(&self, flow: &Flow) -> Scale {
-        let counts = [flow.id(), flow.reversed().id()]
-            .map(|id| self.status.summary(&id).map_or(0, |status| status.partition_count));
+        let counts = [flow.id(), flow.reversed().id()].map(|id| self.status.partition_count(&id));
         Scale::of(counts[0].max(counts[1]))
     }
 

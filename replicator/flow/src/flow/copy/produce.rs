@@ -381,16 +381,17 @@ fn build_request(batches: Vec<(&Assignment, StampedBatch)>, version: i16, timeou
     ProduceRequest { acks: -1, timeout_ms, topic_data: topics.into_values().collect(), ..Default::default() }
 }
 
-/// The answer to each partition, found by name or id.
-struct Outcomes<'a>(BTreeMap<(&'a str, Uuid, i32), BatchOutcome>);
+/// The answer to each partition, found by id or name. The index comes first, because it is the cheapest to compare.
+struct Outcomes<'a>(BTreeMap<(i32, Uuid, Option<&'a str>), BatchOutcome>);
 
 impl<'a> Outcomes<'a> {
     fn new(response: &'a ProduceResponse) -> Self {
         let mut outcomes = BTreeMap::new();
         for topic in &response.responses {
+            let name = Some(topic.name.as_str()).filter(|name| !name.is_empty());
             for partition in &topic.partition_responses {
                 let outcome = BatchOutcome::of(ErrorCode(partition.error_code), partition.base_offset);
-                outcomes.insert((topic.name.as_str(), topic.topic_id, partition.index), outcome);
+                outcomes.insert((partition.index, topic.topic_id, name), outcome);
             }
         }
         Self(outcomes)
@@ -400,8 +401,8 @@ impl<'a> Outcomes<'a> {
     fn of(&self, assignment: &Assignment) -> BatchOutcome {
         let target = &assignment.target;
         let index = assignment.name.partition;
-        let by_name = self.0.get(&(target.topic.as_str(), Uuid::ZERO, index));
-        let found = by_name.or_else(|| self.0.get(&("", target.topic_id, index)));
+        let by_id = self.0.get(&(index, target.topic_id, None));
+        let found = by_id.or_else(|| self.0.get(&(index, Uuid::ZERO, Some(target.topic.as_str()))));
         found.copied().unwrap_or(BatchOutcome::Ambiguous)
     }
 }
