@@ -2,11 +2,13 @@
 //! they were still there. So such a partition fetches nothing until the core has judged a [`TargetSurvey`].
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::time::Duration;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{Loss, StateName, Suspicion, TargetSurvey};
 use strait_replicator_core::group::{ByPartition, Translated};
+use tokio::sync::OnceCell;
 
 use super::{CopyTask, Event};
 use crate::flow::offsets::question::Direction;
@@ -19,6 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL_MS: u64 = 1_000;
 
 type Place = (String, i32);
+type OppositeOffsets = OnceCell<Option<StoredOffsets>>;
 
 /// One question is in flight at a time, for all partitions that wait.
 #[derive(Default)]
@@ -26,6 +29,8 @@ pub(super) struct EmptyTargets {
     waiting: BTreeMap<usize, Suspicion>,
     asking: BTreeMap<usize, Suspicion>,
     retry_at_ms: u64,
+    /// A large shard asks many questions as it starts. They share one read of the opposite flow's positions, which is freed afterwards.
+    opposite: Option<Rc<OppositeOffsets>>,
 }
 
 /// By partition; `None` if no record has come from its target. One whose ends could not be read is missing.
@@ -62,8 +67,13 @@ impl CopyTask {
     }
 
     pub(super) fn ask_about_empty_targets(&mut self) {
-        let EmptyTargets { waiting, asking, retry_at_ms } = &self.empty_targets;
-        if waiting.is_empty() || !asking.is_empty() || self.now_ms() < *retry_at_ms {
+        let EmptyTargets { waiting, asking, retry_at_ms, opposite } = &mut self.empty_targets;
+        if opposite.is_some() && waiting.is_empty() && !self.targets.sides().any(|side| side.is_reading_ends)
+        {
+            *opposite = None;
+        }
+        let retry_at_ms = *retry_at_ms;
+        if waiting.is_empty() || !asking.is_empty() || self.now_ms() < retry_at_ms {
             return;
         }
         let mut asking = std::mem::take(&mut self.empty_targets.waiting);
@@ -85,11 +95,12 @@ impl CopyTask {
         self.empty_targets.asking = asking;
         let (provenance, flow) = (self.context.provenance.clone(), self.context.flow.clone());
         let (source, target) = (self.context.source.clone(), self.context.target.clone());
+        let opposite = self.empty_targets.opposite.get_or_insert_default().clone();
         self.events.push(Box::pin(async move {
             let returned = provenance.lock().await.returned(&flow).await;
             Event::EmptyTargets(match returned {
                 Ok(Some(returned)) => {
-                    answers(&source, &target, &flow.reversed().id(), &returned, questions).await
+                    answers(&source, &target, (&flow.reversed().id(), &*opposite), &returned, questions).await
                 }
                 Ok(None) => Ok(questions.iter().map(|question| (question.index, None)).collect()),
                 Err(error) => Err(format!("source: {error}")),
@@ -102,6 +113,7 @@ impl CopyTask {
         for (index, suspicion) in std::mem::take(&mut self.empty_targets.asking) {
             let Some(survey) = answers.remove(&index) else {
                 self.empty_targets.waiting.entry(index).or_insert(suspicion);
+                self.empty_targets.opposite = None;
                 self.empty_targets.retry_at_ms = self.now_ms() + RETRY_INTERVAL_MS;
                 continue;
             };
@@ -132,7 +144,7 @@ impl CopyTask {
 async fn answers(
     source: &Cluster,
     target: &Cluster,
-    opposite_flow: &str,
+    opposite: (&str, &OppositeOffsets),
     returned: &Returned,
     questions: Vec<Question>,
 ) -> Result<Answers, String> {
@@ -144,13 +156,10 @@ async fn answers(
         offsets(source, "source", ListOffsetsAt::Earliest, at_source()),
         offsets(source, "source", ListOffsetsAt::Latest, at_source())
     )?;
-    let opposite_maps = opposite_maps(
-        source,
-        opposite_flow,
-        questions.iter().filter(|_| returned.is_target_standby).collect(),
-    )
-    .await
-    .map_err(|error| format!("source: {error}"))?;
+    let opposite_maps =
+        opposite_maps(source, opposite, questions.iter().filter(|_| returned.is_target_standby).collect())
+            .await
+            .map_err(|error| format!("source: {error}"))?;
     let target_ends =
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
@@ -168,7 +177,7 @@ async fn answers(
 /// See [`TargetSurvey::opposite_map`].
 async fn opposite_maps(
     source: &Cluster,
-    opposite_flow: &str,
+    (opposite_flow, offsets): (&str, &OppositeOffsets),
     questions: Vec<&Question>,
 ) -> Result<BTreeMap<usize, (Translated, i64)>, StateError> {
     let mut asked = ByPartition::<Vec<i64>>::new();
@@ -180,7 +189,9 @@ async fn opposite_maps(
     if asked.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let Some(map) = StoredOffsets::find(opposite_flow, source).await? else { return Ok(BTreeMap::new()) };
+    let Some(map) = offsets.get_or_try_init(|| StoredOffsets::find(opposite_flow, source)).await? else {
+        return Ok(BTreeMap::new());
+    };
     let mut answers = map.translate(Direction::ToTarget, &asked).await?;
     let lost = questions.into_iter().filter_map(|Question { index, target: (topic, partition), .. }| {
         let answers = answers.get_mut(topic)?.get_mut(partition)?;
