@@ -370,8 +370,8 @@ async fn get_report(
     Path((flow, id)): Path<(String, String)>,
     Query(ReportQuery { format }): Query<ReportQuery>,
 ) -> Result<Response, Problem> {
-    let mut reports = operations.reports(&flow).map_err(|error| refused(&error))?.into_iter();
-    let found = reports.find(|report| id == "latest" || report.operation.id == id);
+    let found =
+        operations.report(&flow, (id != "latest").then_some(id.as_str())).map_err(|error| refused(&error))?;
     let report = found.ok_or_else(|| Problem::not_found("report", &id))?;
     Ok(format.answer(&report, Report::markdown))
 }

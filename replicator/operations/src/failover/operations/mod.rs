@@ -244,6 +244,20 @@ impl FailoverOperations {
         Ok(reports)
     }
 
+    /// One of these reports, or the newest if no operation is named. The report of a large flow has many megabytes.
+    pub fn report(&self, flow: &str, operation: Option<&str>) -> Result<Option<Report>, OperationError> {
+        let (context, ids) = (&self.context, [self.flow(flow)?.reversed().id(), flow.to_owned()]);
+        let found = ids.iter().filter_map(|id| {
+            let reported = match operation {
+                Some(operation) => context.reported_operation(id, operation),
+                None => context.reported_operations(id).next(),
+            };
+            Some((id, reported?))
+        });
+        let newest = found.max_by_key(|(_, operation)| operation.started_at_ms);
+        Ok(newest.and_then(|(id, operation)| context.report_of(id, &operation)).map(Report::judged))
+    }
+
     /// What a flow has stored of its offset maps, which is all that a paused flow has. `None` if it has copied nothing.
     pub async fn stored_offsets(&self, flow: &Flow) -> Result<Option<StoredOffsets>, String> {
         let target = self.context.connect(&flow.target).await.map_err(|error| error.to_string())?;
