@@ -195,8 +195,9 @@ impl<const WIDTH: usize> Table<WIDTH> {
         mut visitor: impl FnMut(&[u8; WIDTH]) -> bool,
     ) -> Result<(), LogError> {
         let mut next = first;
-        let mut chunk = vec![0; WIDTH * BLOCK_ENTRIES as usize];
+        let mut chunk = Vec::new();
         while next < self.written {
+            chunk.resize(WIDTH * BLOCK_ENTRIES as usize, 0);
             let file = self.store.open(&self.path).at("open", &self.path, 0)?;
             let wanted =
                 chunk.len().min(usize::try_from((self.written - next) * WIDTH as u64).unwrap_or(usize::MAX));

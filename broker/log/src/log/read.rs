@@ -77,6 +77,9 @@ impl PartitionLog {
             let (size, next_offset) = (read.size, read.next_offset);
             return Ok(LogRead { batches: read.slices, file: None, size, next_offset });
         }
+        if max_bytes == 0 && !at_least_one {
+            return Ok(nothing);
+        }
         let Some(begin) = self.locate(from_offset)? else { return Ok(nothing) };
         let request = ReadRequest { from_offset, max_bytes, upper_bound, at_least_one };
         let found = if may_stay { file_range(&begin, &request)? } else { None };

@@ -17,6 +17,8 @@ use crate::state::partition::{Absent, Offsets, Partition, PartitionRead, ReadErr
 
 /// First version whose clients know zstd.
 const ZSTD: i16 = 10;
+/// A response is full once so many partitions had a batch that did not fit into its rest. Each attempt opens a file.
+const MOST_MISFITS: usize = 100;
 
 /// One partition of a request.
 #[derive(Debug)]
@@ -30,11 +32,12 @@ pub(super) struct FetchTarget {
 pub(super) struct Budget {
     left: usize,
     pub(super) used: usize,
+    misfits: usize,
 }
 
 impl Budget {
     pub(super) fn new(bytes: usize) -> Self {
-        Self { left: bytes, used: 0 }
+        Self { left: bytes, used: 0, misfits: 0 }
     }
 }
 
@@ -190,7 +193,9 @@ fn records(
         error.code()
     })?;
     budget.used += read.size;
-    budget.left = budget.left.saturating_sub(read.size);
+    let has_more = requested.fetch_offset < read.offsets.readable_end(reader.isolation);
+    budget.misfits += usize::from(read.size == 0 && has_more && max_bytes < requested.max_bytes);
+    budget.left = if budget.misfits < MOST_MISFITS { budget.left.saturating_sub(read.size) } else { 0 };
     Ok(FetchedPartition::of(read))
 }
 

@@ -120,7 +120,7 @@ impl FetchSession {
     /// All partitions in the order in which they are read.
     pub(super) fn partitions(&self) -> Vec<SessionPartition> {
         let mut entries: Vec<&CachedPartition> = self.entries.values().collect();
-        entries.sort_unstable_by_key(|entry| entry.turn);
+        entries.sort_by_cached_key(|entry| entry.turn);
         entries.into_iter().map(|entry| entry.requested.clone()).collect()
     }
 
