@@ -59,7 +59,8 @@ fn known_records(copy: &CopyFacts) -> Option<i64> {
         return copy.last_loss.map(|(records, _)| records);
     }
     let records: i64 = of_applications(copy).filter_map(PartitionFacts::missing).sum();
-    let is_known = of_applications(copy).all(|partition| partition.missing().is_some());
+    let is_known =
+        !copy.lacks_partitions && of_applications(copy).all(|partition| partition.missing().is_some());
     (is_known || records > 0).then_some(records)
 }
 

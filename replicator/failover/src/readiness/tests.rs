@@ -93,6 +93,7 @@ fn well() -> Facts {
             has_application_topics: true,
             own_topics: Vec::new(),
             is_shared: false,
+            lacks_partitions: false,
             error: None,
             rpo_seconds: Some(0.5),
             produced_per_second: Some(20.0),
@@ -691,6 +692,18 @@ fn the_loss_is_unknown_while_the_source_hides_a_topic() {
     facts.copy.has_hidden_topics = true;
     let loss = Readiness::of(&facts).loss;
     assert_eq!((loss.records, loss.bytes, loss.seconds), (None, None, None));
+}
+
+#[test]
+fn a_worker_whose_own_partitions_are_level_does_not_know_the_loss() {
+    let mut facts = well();
+    facts.copy.partitions.iter_mut().for_each(|partition| partition.position = partition.source_end);
+    facts.copy.rpo_seconds = Some(0.0);
+    for (lacks_partitions, expected) in [(false, (Some(0), Some(0.0))), (true, (None, None))] {
+        facts.copy.lacks_partitions = lacks_partitions;
+        let loss = Readiness::of(&facts).loss;
+        assert_eq!((loss.records, loss.seconds), expected);
+    }
 }
 
 #[test]

@@ -276,6 +276,11 @@ impl FlowStatus {
         merged
     }
 
+    /// Whether other daemons keep copying. What they have stored about their lag is then outdated, and counts only once the source is lost.
+    pub fn is_copied_by_others(&self) -> bool {
+        self.runs_elsewhere && self.errors.iter().all(|error| error.subject != Subject::Source)
+    }
+
     fn leaves_first_shard_to_others(&self) -> bool {
         match self.parts.running.iter().find(|(shard, _)| shard.is_first()) {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),

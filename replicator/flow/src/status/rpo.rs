@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Counts, FlowStatus, PartitionStatus, Subject};
+use super::{Counts, FlowStatus, PartitionStatus};
 
 /// What was copied of the partitions of each topic.
 pub type ByTopic = BTreeMap<String, BTreeMap<i32, Counts>>;
@@ -31,12 +31,9 @@ impl<'a> Rpo<'a> {
                 *of_topic = worst(*of_topic, of_partition(partition, counted, since_proven, now_ms));
             }
         }
-        // Other workers keep copying after what they have stored, so its age is no lag unless the source is lost.
-        let is_copied_by_others =
-            flow.runs_elsewhere && flow.errors.iter().all(|error| error.subject != Subject::Source);
         Self {
             by_topic,
-            otherwise: since_proven.filter(|_| flow.lag_seconds.is_none() && !is_copied_by_others),
+            otherwise: since_proven.filter(|_| flow.lag_seconds.is_none() && !flow.is_copied_by_others()),
         }
     }
 

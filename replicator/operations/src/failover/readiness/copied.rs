@@ -126,7 +126,7 @@ pub(super) fn copy_facts(
         copied_per_second: status.records_per_second,
         bytes_per_record: (records > 0).then(|| bytes as f64 / records as f64),
         is_throttled: status.state == StateName::Throttled,
-        last_loss: kept.last_loss(),
+        last_loss: kept.last_loss().filter(|_| !status.is_copied_by_others()),
         has_hidden_topics: status.has_hidden_topics(),
         partitions: status.partitions.into_iter().map(partition_facts).collect(),
         error: status.last_error,

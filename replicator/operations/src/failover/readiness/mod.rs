@@ -221,7 +221,7 @@ impl Evaluations {
             lock(&known.stranded_topics).clone_from(&selection.stranded_topics);
         }
         let readiness = Readiness::of(&facts);
-        lock(&known.history).add(&readiness);
+        lock(&known.history).add(&readiness, &facts.copy);
         Some(readiness)
     }
 }
