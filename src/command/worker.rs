@@ -69,5 +69,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if answer["workers"].as_array().is_some_and(Vec::is_empty) {
         output::tell("there are no workers, because the configuration does not set `worker_group`");
     }
+    for error in answer["errors"].as_array().into_iter().flatten().filter_map(|error| error.as_str()) {
+        output::tell(&format!("the list is incomplete: {error}"));
+    }
+    if matches!(arguments.action, Action::Drain { dry_run: false, .. }) {
+        output::tell(
+            "this is the worker's state before the change; `strait tools worker list` shows the new one",
+        );
+    }
     show(arguments.output, &answer, "workers", &COLUMNS)
 }

@@ -62,6 +62,8 @@ pub(super) async fn settings(rest: &Router, flow: &str) -> Option<Settings> {
 #[derive(Deserialize)]
 struct Workers {
     workers: Vec<Worker>,
+    #[serde(default)]
+    errors: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -76,7 +78,10 @@ struct Worker {
 
 /// The members of all worker groups, or why they are not known.
 pub(super) async fn workers(rest: &Router) -> Result<Vec<view::Worker>, String> {
-    let (Workers { workers }, _) = get(rest, "/v1/workers").await?;
+    let (Workers { workers, errors }, _) = get(rest, "/v1/workers").await?;
+    if !errors.is_empty() {
+        return Err(errors.join("; "));
+    }
     let shown = |Worker { worker, target, address, state, partition_count, shares }| view::Worker {
         name: worker,
         target,

@@ -27,6 +27,9 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
 #[derive(Serialize, ToSchema)]
 struct Workers {
     workers: Vec<Worker>,
+    /// Why the workers of some targets are missing. Absent if all targets have answered.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    errors: Vec<String>,
 }
 
 /// A member of the group at one target.
@@ -86,8 +89,12 @@ async fn list_workers(
     State(status): State<DaemonStatus>,
     State(workers): State<WorkerRegistry>,
 ) -> Result<Json<Workers>, Problem> {
-    let found = all(&status, &workers).await?;
-    Ok(Json(Workers { workers: found.into_iter().map(|(row, _)| row).collect() }))
+    let (found, errors) = all(&status, &workers).await;
+    // The loss of one site must not hide the workers of the other.
+    if let Some(error) = errors.first().filter(|_| found.is_empty()) {
+        return Err(failed(error.clone()));
+    }
+    Ok(Json(Workers { workers: found.into_iter().map(|(row, _)| row).collect(), errors }))
 }
 
 /// Moves a worker's shards to the others
@@ -108,7 +115,10 @@ async fn drain_worker(
     Query(asked): Query<ChangeQuery>,
     Json(HowToDrain { dry_run, undo }): Json<HowToDrain>,
 ) -> Result<Json<Workers>, Problem> {
-    let mut found = all(&status, &workers).await?;
+    let (mut found, errors) = all(&status, &workers).await;
+    if let Some(error) = errors.first() {
+        return Err(failed(error.clone()));
+    }
     found.retain(|(row, _)| row.worker == worker);
     if found.is_empty() {
         return Err(Problem::not_found("worker", &worker));
@@ -119,27 +129,29 @@ async fn drain_worker(
             true => state.remove(&[key]).await,
             false => state.write(vec![(key, Value::Worker { is_draining: true })]).await,
         };
-        written.map_err(|error| failed(&row.target, &error))?;
+        written.map_err(|error| failed(format!("target {}: {error}", row.target)))?;
     }
-    Ok(Json(Workers { workers: found.into_iter().map(|(row, _)| row).collect() }))
+    Ok(Json(Workers { workers: found.into_iter().map(|(row, _)| row).collect(), errors }))
 }
 
-fn failed(target: &str, error: &dyn std::fmt::Display) -> Problem {
-    let detail = format!("target {target}: {error}");
+fn failed(detail: String) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed", detail)
 }
 
-/// All members of all groups that this daemon is in, with the state topics beside them.
-async fn all(status: &DaemonStatus, workers: &WorkerRegistry) -> Result<Vec<(Worker, StateTopic)>, Problem> {
-    let mut rows = Vec::new();
+/// All members of all groups that this daemon is in, with the state topics beside them, and an error for each group that is missing.
+async fn all(status: &DaemonStatus, workers: &WorkerRegistry) -> (Vec<(Worker, StateTopic)>, Vec<String>) {
+    let (mut rows, mut errors) = (Vec::new(), Vec::new());
     for (target, worker) in status.workers() {
-        let not_yet = || failed(&target, &"this worker has not connected to the target cluster yet");
-        let handle = workers.get(&target).ok_or_else(not_yet)?;
-        let found = members(&target, &worker.group, &handle).await;
-        let found = found.map_err(|error| failed(&target, &error))?;
-        rows.extend(found.into_iter().map(|row| (row, handle.state.clone())));
+        let Some(handle) = workers.get(&target) else {
+            errors.push(format!("target {target}: this worker has not connected to the target cluster yet"));
+            continue;
+        };
+        match members(&target, &worker.group, &handle).await {
+            Ok(found) => rows.extend(found.into_iter().map(|row| (row, handle.state.clone()))),
+            Err(error) => errors.push(format!("target {target}: {error}")),
+        }
     }
-    Ok(rows)
+    (rows, errors)
 }
 
 /// What the coordinator and the state topics have; the text is why they don't.

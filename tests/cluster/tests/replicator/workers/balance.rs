@@ -11,13 +11,13 @@ use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::copied::Pair;
 use strait_cluster_tests::digest::Timestamps;
 use strait_cluster_tests::kafka::{Kafka, OURS};
-use strait_cluster_tests::strait::{Plan, Strait};
+use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::topic;
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
 
-use super::{REMOTE, TOPIC};
+use super::{REMOTE, TOPIC, start_at_sites};
 
 const PARTITIONS: i32 = 1_000;
 const SITES: [&str; 5] = ["west", "west", "west", "west", "east"];
@@ -33,21 +33,7 @@ const LIMIT: Duration = Duration::from_secs(180);
 fn the_workers_at_the_target_share_a_skewed_load_evenly() -> Result<()> {
     let (world, east, west) = (World::enter(), Kafka::start(OURS)?, Kafka::start(OURS)?);
     topic::create(&east, TOPIC, PARTITIONS, &[])?;
-    let mut workers = Vec::new();
-    for (number, site) in SITES.into_iter().enumerate() {
-        let instance = format!("worker-{number}");
-        let folder = world.folder().join(&instance);
-        std::fs::create_dir_all(&folder)?;
-        let plan = Plan::one_flow(&east.address(), &west.address(), TOPIC);
-        let plan = Plan {
-            instance,
-            worker_group: "strait".to_owned(),
-            site: site.to_owned(),
-            has_no_folder: true,
-            ..plan
-        };
-        workers.push(Strait::start(&folder, &plan)?);
-    }
+    let mut workers = start_at_sites(&world, (&east, &west), &SITES)?;
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let writer = scope.spawn(|| write_until(&east, &is_over));

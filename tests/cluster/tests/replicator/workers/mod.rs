@@ -10,6 +10,8 @@ mod balance;
 mod beside;
 // Twenty workers on three brokers.
 mod fleet;
+// Requests to a worker that has no shards.
+mod other_site;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
@@ -202,4 +204,27 @@ impl Team {
         assert!(taken < wait::enforced(limit), "{taken:?}");
         taken
     }
+}
+
+/// One worker for each of the sites.
+fn start_at_sites(
+    world: &World,
+    (east, west): (&Kafka, &Kafka),
+    sites: &[&str],
+) -> anyhow::Result<Vec<Strait>> {
+    let mut workers = Vec::new();
+    for (number, site) in sites.iter().enumerate() {
+        let instance = format!("worker-{number}");
+        let folder = world.folder().join(&instance);
+        std::fs::create_dir_all(&folder)?;
+        let plan = Plan {
+            instance,
+            worker_group: "strait".to_owned(),
+            site: (*site).to_owned(),
+            has_no_folder: true,
+            ..Plan::one_flow(&east.address(), &west.address(), TOPIC)
+        };
+        workers.push(Strait::start(&folder, &plan)?);
+    }
+    Ok(workers)
 }

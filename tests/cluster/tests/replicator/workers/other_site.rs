@@ -1,0 +1,37 @@
+//! The worker at the source's site has no shards, but people send it their questions and moves all the same.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use strait_cluster_tests::bridge::FLOW;
+use strait_cluster_tests::kafka::{Kafka, OURS};
+use strait_cluster_tests::topic;
+use strait_cluster_tests::world::World;
+
+use super::{TOPIC, start_at_sites};
+
+const WEST: usize = 0;
+const EAST: usize = 1;
+
+#[test]
+fn a_worker_without_shards_hides_no_failed_check_and_no_lost_site() -> Result<()> {
+    let (world, east, west) = (World::enter(), Kafka::start(OURS)?, Kafka::start(OURS)?);
+    topic::create(&east, TOPIC, 2, &[])?;
+    let mut workers = start_at_sites(&world, (&east, &west), &["west", "east"])?;
+    let (flow, readiness) = (format!("/v1/flows/{FLOW}"), format!("/v1/flows/{FLOW}/readiness"));
+    workers[WEST].wait_answer(&flow, |flow| flow["state"] == "running")?;
+    workers[EAST].wait_answer(&flow, |flow| flow["state"] == "standby")?;
+
+    workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": [TOPIC] }))?;
+    workers[WEST].wait_answer(&readiness, |found| found["checks"].to_string().contains("-0 is paused"))?;
+    let refusal = workers[EAST].operate(FLOW, "promote", &json!({})).expect_err("a refusal").to_string();
+    ensure!(refusal.contains("is paused") && !refusal.contains("close_source"), "{refusal}");
+
+    workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": null }))?;
+    workers[EAST].operate(FLOW, "promote", &json!({ "force": true }))?;
+    let count = |list: &Value| list["workers"].as_array().map(Vec::len);
+    workers[WEST].wait_answer("/v1/workers", |list| count(list) == Some(4))?;
+    east.kill()?;
+    let list = workers[WEST].wait_answer("/v1/workers", |list| count(list) == Some(2))?;
+    ensure!(list["errors"][0].as_str().is_some_and(|error| error.starts_with("target east: ")), "{list}");
+    Ok(())
+}
