@@ -192,7 +192,7 @@ fn error(flow: &FlowFacts) -> Option<Problem> {
         "fenced" => (
             Code::FlowFenced,
             "another daemon has taken the flow over",
-            "Restart this daemon to make it a standby.",
+            "Restart this daemon to make it a standby, unless it is a worker and rejoins its group.",
         ),
         _ => (Code::FlowError, flow.error.as_deref()?, "Look at the flow's errors."),
     };

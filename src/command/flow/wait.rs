@@ -125,12 +125,20 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         }
         if left == 0 && unmeasured == 0 {
             drop(progress);
-            output::tell(&format!("{flow} has caught up; partitions: {}", partitions.len()));
+            let count = partitions.len();
+            output::tell(&match workers_of(daemon, flow) {
+                Some(0 | 1) => format!("{flow} has caught up; partitions: {count}"),
+                _ => format!(
+                    "this worker's part of {flow} has caught up; partitions: {count}. Ask the other workers about theirs"
+                ),
+            });
             return end("caught_up");
         }
         let detail = match unmeasured {
             0 => format!("{left} records to copy"),
-            _ if partitions.is_empty() => "the flow has no partitions yet".to_owned(),
+            _ if partitions.is_empty() => {
+                "the flow has no partitions yet, or other workers copy them".to_owned()
+            }
             _ => format!("at least {left} records to copy; partitions not measured yet: {unmeasured}"),
         };
         if let Some(limit) = timeout.filter(|limit| begun.elapsed() >= *limit) {
@@ -143,6 +151,16 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         }
         progress.show((total - left) as f64 / total as f64, &detail);
     }
+}
+
+/// How many workers have shards of the flow; 0 without a worker group.
+fn workers_of(daemon: &DaemonArguments, flow: &str) -> Option<usize> {
+    let (answer, prefix) = (daemon.read(&["v1", "workers"]).ok()?, format!("{flow}#"));
+    let has_shard = |worker: &&Value| {
+        let mut shards = worker["shares"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        worker["state"] == "rebalancing" || shards.any(|shard| shard.starts_with(&prefix))
+    };
+    Some(answer["workers"].as_array()?.iter().filter(has_shard).count())
 }
 
 /// The reason, if the flow rests because of a move.
