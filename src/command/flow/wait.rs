@@ -153,9 +153,10 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
     }
 }
 
-/// How many workers have shards of the flow; 0 without a worker group.
+/// How many workers have shards of the flow; 0 without a worker group, and `None` if any workers are unknown.
 fn workers_of(daemon: &DaemonArguments, flow: &str) -> Option<usize> {
-    let (answer, prefix) = (daemon.read(&["v1", "workers"]).ok()?, format!("{flow}#"));
+    let answer = daemon.read(&["v1", "workers"]).ok().filter(|answer| answer["errors"].is_null())?;
+    let prefix = format!("{flow}#");
     let has_shard = |worker: &&Value| {
         let mut shards = worker["shares"].as_array().into_iter().flatten().filter_map(Value::as_str);
         worker["state"] == "rebalancing" || shards.any(|shard| shard.starts_with(&prefix))
