@@ -29,6 +29,8 @@ pub struct PartitionFacts {
     pub switched_at: Option<i64>,
     /// The remote topic was deleted and created again after that.
     pub is_recreated: bool,
+    /// The topic at home was deleted and created again while the flow copied it, and has lost nothing since.
+    pub is_home_recreated: bool,
     pub home_end: i64,
     /// The log start offset of the remote partition. It matters only with equal offsets.
     pub remote_start: Option<i64>,
@@ -91,13 +93,24 @@ impl PartitionFacts {
             .map(|start| start.min(self.home_end).min(switched_at))
             .filter(|offset| *offset > copied.remote);
         let earliest = behind_unsent.or(self.has_anonymous_copies.then_some(switched_at));
+        let first_new = earliest.unwrap_or(switched_at.min(copied.remote));
+        let is_of_deleted_topic = |returned: Point| {
+            self.is_home_recreated
+                && !self.keeps_offsets
+                && returned.home > self.home_end
+                && returned.remote <= copied.remote
+        };
         match self.returned {
+            // The flow would take the deletion for a loss, and bring the deleted records back.
+            Some(returned) if is_of_deleted_topic(returned) => {
+                Some(at(if self.may_have_unsent { earliest.unwrap_or(returned.remote) } else { first_new }))
+            }
             Some(returned) => earliest.filter(|offset| returned.remote < *offset).map(at),
             // Home has lost the position. It may have kept copies, which only the flow can count off.
             None if self.was_copying && earliest.is_none() && !self.keeps_offsets => None,
             // The flow then begins as it does in any new partition, and leaves the copies out by their producer id.
             None if self.may_have_unsent && earliest.is_none() && !self.keeps_offsets => None,
-            None => Some(at(earliest.unwrap_or(switched_at.min(copied.remote)))),
+            None => Some(at(first_new)),
         }
     }
 }
@@ -127,7 +140,18 @@ mod tests {
             refilled_until: Some(20),
             ..moved
         };
+        let recreated = PartitionFacts {
+            is_home_recreated: true,
+            copied: point(0, 20),
+            returned: point(8, 8),
+            home_end: 0,
+            ..moved
+        };
         let cases = [
+            (recreated, at(20)),
+            (PartitionFacts { may_have_unsent: true, ..recreated }, at(8)),
+            (PartitionFacts { is_home_recreated: false, ..recreated }, None),
+            (PartitionFacts { returned: point(5, 25), ..recreated }, None),
             (refilled, None),
             (PartitionFacts { was_copying: false, ..refilled }, refill(12, 14)),
             (PartitionFacts { refilled_until: Some(15), ..refilled }, refill(12, 14)),

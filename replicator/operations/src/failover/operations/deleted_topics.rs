@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::IsolationLevel;
+use strait_failover::Place;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
+use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
@@ -171,4 +173,22 @@ pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
             partition,
         });
     leg.write_state(Vec::new(), &Vec::from_iter(keys)).await
+}
+
+/// The source's partitions whose topic was created again according to the flow's ledger, and which have not been truncated since.
+pub(super) async fn recreated_partitions(leg: &Leg) -> Result<BTreeSet<Place>, NotDone> {
+    let (flow, source_id) = (leg.flow.id(), leg.source_id().await?);
+    let state = leg.target_state().await?;
+    let of_flow = state.iter().filter(|(key, _)| key.flow() == flow);
+    let mut losses = Vec::from_iter(of_flow.filter_map(|record| StoredLoss::of(record, &source_id)));
+    losses.sort_by_key(|loss| loss.at_ms);
+    let mut recreated = BTreeSet::new();
+    for StoredLoss { name, reason, .. } in losses {
+        if reason == StateName::Recreated.as_str() {
+            recreated.insert((name.topic, name.partition));
+        } else if reason == StateName::Truncated.as_str() {
+            recreated.remove(&(name.topic, name.partition));
+        }
+    }
+    Ok(recreated)
 }

@@ -13,6 +13,7 @@ use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::flow::reopened_record;
 use strait_wire::ids::Uuid;
 
+use super::deleted_topics::recreated_partitions;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle;
@@ -59,6 +60,7 @@ impl Steps {
             false => starts_at(&back.source, &back.flow.source, &kept).await?,
         };
         let is_new_cluster = forward.stored_topics().await?.is_empty();
+        let recreated = recreated_partitions(&forward).await?;
         let (mut copied_twice, mut records) = (Offsets::new(), Vec::new());
         for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys())) {
             let remote = (forward.remote_topic(&place.0), place.1);
@@ -85,6 +87,7 @@ impl Steps {
             let is_discarded =
                 facts.copied.is_some() && facts.returned.is_none() && begun.contains_key(&remote);
             facts.is_recreated = opened_id.map_or(is_discarded, |id| *id != topic.id.to_string());
+            facts.is_home_recreated = recreated.contains(place);
             facts.home_end = home_ends.get(place).copied().unwrap_or(0);
             facts.remote_start = remote_starts.get(&remote).copied();
             facts.keeps_offsets = back.flow.keeps_offsets(&remote.0);
