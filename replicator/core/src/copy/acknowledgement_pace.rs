@@ -59,6 +59,11 @@ impl AcknowledgementPace {
         }
     }
 
+    /// A request of so many bytes was made while [`Self::pays_to_combine`], which took `spent_ms`.
+    pub fn on_combined(&mut self, bytes: usize, spent_ms: u64, now_ms: u64) {
+        self.trial.on_combined(bytes, spent_ms, now_ms);
+    }
+
     pub fn is_slow(self) -> bool {
         self.evidence >= EVIDENCE.0
     }

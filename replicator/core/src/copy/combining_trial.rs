@@ -15,6 +15,11 @@ const PAUSE_MS: (u64, u64) = (2_000, 64_000);
 /// A broker warms up, so closed batches are measured again after a gain. The requests in between double each time, up to so many times.
 const MOST_DOUBLINGS: u32 = 5;
 
+/// The time for combining a smaller request is too short to measure.
+const LEAST_TIMED_BYTES: usize = 256 << 10;
+/// What remains of the highest rate of closed batches with each further request of them.
+const PEAK_DECAY: f64 = 0.95;
+
 /// What an answered request carried. See [`RequestLoad`](super::RequestLoad).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Carried {
@@ -35,6 +40,8 @@ struct Sample {
 pub(super) struct CombiningTrial {
     closed: Sample,
     combined: Sample,
+    /// The highest recent rate of closed batches, in bytes per millisecond.
+    closed_peak: f64,
     /// When the last request was answered, if it left a backlog. Only then is the time until the next response spent on copying.
     behind_since_ms: Option<u64>,
     pause_ms: u64,
@@ -51,11 +58,22 @@ impl CombiningTrial {
         now_ms >= self.closed_until_ms && self.awaited_closed == 0
     }
 
+    /// Combining cannot be faster than the thread that does it. The responses do not show that, because the thread combines while
+    /// earlier requests are in flight, whose responses then seem late.
+    pub(super) fn on_combined(&mut self, bytes: usize, spent_ms: u64, now_ms: u64) {
+        self.combined.ms += spent_ms as f64;
+        self.behind_since_ms = self.behind_since_ms.map(|since_ms| since_ms + spent_ms);
+        if bytes >= LEAST_TIMED_BYTES && (bytes as f64) < LEAST_GAIN * self.closed_peak * spent_ms as f64 {
+            self.pause(now_ms);
+        }
+    }
+
     pub(super) fn on_response(&mut self, request: Carried, now_ms: u64) {
         if request.is_combined {
             self.combined_in_a_row = self.combined_in_a_row.saturating_add(1);
         } else {
             (self.combined_in_a_row, self.awaited_closed) = (0, self.awaited_closed.saturating_sub(1));
+            self.closed_peak *= PEAK_DECAY;
         }
         let since_ms = std::mem::replace(&mut self.behind_since_ms, request.is_behind.then_some(now_ms));
         let Some(since_ms) = since_ms.filter(|_| request.is_behind) else {
@@ -71,6 +89,9 @@ impl CombiningTrial {
         sample.bytes += request.bytes as f64;
         sample.ms += now_ms.saturating_sub(since_ms) as f64;
         sample.responses += 1;
+        if !request.is_combined && sample.responses >= RESPONSES {
+            self.closed_peak = self.closed_peak.max(sample.bytes / sample.ms.max(1.0));
+        }
         if self.combined.responses >= RESPONSES {
             self.judge(now_ms);
         }
@@ -78,6 +99,10 @@ impl CombiningTrial {
 
     fn judge(&mut self, now_ms: u64) {
         let (combined, closed) = (std::mem::take(&mut self.combined), self.closed);
+        if now_ms < self.closed_until_ms {
+            // These requests were still in flight when the trial ended.
+            return;
+        }
         if closed.responses < RESPONSES
             || combined.bytes * closed.ms >= LEAST_GAIN * closed.bytes * combined.ms
         {
@@ -87,10 +112,14 @@ impl CombiningTrial {
                 self.doublings = (self.doublings + 1).min(MOST_DOUBLINGS);
             }
         } else if self.allows_combining(now_ms) {
-            self.doublings = 0;
-            self.pause_ms = (2 * self.pause_ms).clamp(PAUSE_MS.0, PAUSE_MS.1);
-            self.closed_until_ms = now_ms + self.pause_ms;
+            self.pause(now_ms);
         }
+    }
+
+    fn pause(&mut self, now_ms: u64) {
+        self.doublings = 0;
+        self.pause_ms = (2 * self.pause_ms).clamp(PAUSE_MS.0, PAUSE_MS.1);
+        self.closed_until_ms = now_ms + self.pause_ms;
     }
 }
 
@@ -116,6 +145,21 @@ mod tests {
         assert_eq!(combined_percent(20, 500_000, true), 99, "a broker that waits for its followers");
         assert!(combined_percent(1, 40_000, true) <= 2, "a cold broker");
         assert_eq!(combined_percent(1, 40_000, false), 99, "requests that keep up with the source");
+    }
+
+    #[test]
+    fn combining_ends_at_once_if_it_is_too_slow_to_gain_anything() {
+        for (closed_bytes, continues) in [(16_000, true), (1_000_000, false)] {
+            let mut trial = CombiningTrial::default();
+            for count in 0..8 {
+                trial.on_response(
+                    Carried { bytes: closed_bytes, is_behind: true, is_combined: false },
+                    20 * count,
+                );
+            }
+            trial.on_combined(4_000_000, 60, 200);
+            assert_eq!(trial.allows_combining(200), continues, "{closed_bytes} bytes in 20 ms");
+        }
     }
 
     #[test]

@@ -165,6 +165,7 @@ impl CopyTask {
         let (mut batches, mut kind) =
             (Batches { stamped, taken, is_combined: is_target_slow, ..Batches::default() }, None);
         let (sent_ms, mut changed) = (unix_ms(), Vec::with_capacity(ready.len()));
+        let began = Instant::now();
         for _ in 0..ready.len() {
             if batches.bytes >= self.budget.bounds.fetch_bytes.value {
                 break;
@@ -224,6 +225,10 @@ impl CopyTask {
             // Combining and splitting change the size of what the partition holds.
             self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held);
             changed.push(index);
+        }
+        if is_target_slow {
+            let spent_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+            side.pipelines[at].pace.on_combined(batches.bytes, spent_ms, now_ms);
         }
         for index in changed {
             self.touch(index);
