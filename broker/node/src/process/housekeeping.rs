@@ -28,6 +28,8 @@ struct Due {
 const FLUSH_CHECK: Duration = Duration::from_secs(1);
 /// A file to which nothing was appended for this long ends with its last batch, for tools that look into it.
 const PAUSE: Duration = Duration::from_secs(1);
+/// With more partitions than this, topics take turns in the search for such files.
+const PARTITIONS_PER_PAUSE: usize = 10_000;
 /// A file to which nothing was appended for this long is closed; what reads keep in memory goes.
 const IDLE: Duration = Duration::from_secs(60);
 
@@ -140,6 +142,9 @@ fn store_checkpoints(node: &Node) {
 /// Flushes records that wait longer than their topic allows.
 fn flush_late(node: &Node) {
     for topic in node.topics.all() {
+        if topic.partitions.iter().find_map(|partition| partition.has_flush_interval()) != Some(true) {
+            continue;
+        }
         for partition in &topic.partitions {
             if let Err(error) = partition.flush_if_late(now_ms()) {
                 let (topic, partition) = (&partition.topic, partition.index);
@@ -150,10 +155,12 @@ fn flush_late(node: &Node) {
 }
 
 fn cut_in_pauses(node: &Node) {
-    each_partition(node, "pauses", |partition| {
-        partition.cut_in_pause();
-        Ok(())
-    });
+    let topics = node.topics.all();
+    let turns = 1 + topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() / PARTITIONS_PER_PAUSE;
+    let turn = usize::try_from(now_ms() / 1_000).unwrap_or(0) % turns;
+    for topic in topics.iter().skip(turn).step_by(turns) {
+        topic.partitions.iter().for_each(|partition| partition.cut_in_pause());
+    }
 }
 
 fn release_idle(node: &Node) {

@@ -23,6 +23,8 @@ pub(crate) struct SessionPartition {
     /// Of a follower's log.
     pub(crate) log_start_offset: i64,
     pub(crate) max_bytes: usize,
+    /// What the client knows from the earlier responses of its session.
+    sent: Option<SentOffsets>,
 }
 
 impl SessionPartition {
@@ -35,6 +37,7 @@ impl SessionPartition {
             last_fetched_epoch: requested.last_fetched_epoch,
             log_start_offset: requested.log_start_offset,
             max_bytes: usize::try_from(requested.partition_max_bytes).unwrap_or(0),
+            sent: None,
         }
     }
 
@@ -63,7 +66,6 @@ pub(crate) struct Change {
 #[derive(Clone, Debug)]
 struct CachedPartition {
     requested: SessionPartition,
-    sent: Option<SentOffsets>,
     /// Partitions with a lower turn are read first.
     turn: u64,
 }
@@ -111,9 +113,9 @@ impl FetchSession {
         }
         for requested in change.requested {
             self.turns += 1;
-            let fresh = CachedPartition { requested: requested.clone(), sent: None, turn: self.turns };
-            let key = requested.key();
-            self.entries.entry(key).or_insert(fresh).requested = requested;
+            let fresh = CachedPartition { requested: requested.clone(), turn: self.turns };
+            let known = &mut self.entries.entry(requested.key()).or_insert(fresh).requested;
+            *known = SessionPartition { sent: known.sent, ..requested };
         }
     }
 
@@ -133,14 +135,17 @@ impl FetchSession {
         has_records: bool,
         is_error: bool,
     ) -> bool {
+        if !has_records && !is_error && requested.sent == Some(sent) {
+            return false;
+        }
         let Some(entry) = self.entries.get_mut(&requested.key()) else { return true };
         if has_records {
             self.turns += 1;
             entry.turn = self.turns;
         }
-        let is_news = entry.sent != Some(sent);
+        let is_news = entry.requested.sent != Some(sent);
         // After an error the next response includes the partition in any case.
-        entry.sent = Some(sent).filter(|_| !is_error);
+        entry.requested.sent = Some(sent).filter(|_| !is_error);
         is_news || has_records || is_error
     }
 

@@ -21,6 +21,11 @@ impl Partition {
         })
     }
 
+    /// Whether `flush.ms` is set. `None` if this broker has no log of the partition.
+    pub(crate) fn has_flush_interval(&self) -> Option<bool> {
+        self.shared().log.as_ref().ok().map(|log| log.config().flush_ms < i64::MAX)
+    }
+
     /// Flushes all records of a log that was not flushed for `flush.ms`.
     pub(crate) fn flush_if_late(&self, now_ms: i64) -> Result<(), FlushError> {
         let end = match &self.shared().log {

@@ -74,6 +74,7 @@ impl Partition {
             Isolation::Uncommitted | Isolation::Replica => None,
             // As in Kafka the list is missing where the limits leave no room for the next batch.
             Isolation::Committed if read.size == 0 && offset < end => None,
+            Isolation::Committed if read.size == 0 => Some(Vec::new()),
             Isolation::Committed => Some(log.aborted_transactions(offset, read.next_offset)?),
         };
         Ok(PartitionRead { batches: read.batches, file: read.file, size: read.size, offsets, aborted })
