@@ -62,7 +62,7 @@ impl CopiedPartition {
 
 impl CopyTask {
     pub(super) fn follow_deletions(&mut self) {
-        if self.is_deleting || !self.is_due(LOOK_TICKS) || !self.context.flow.may_follow_deletions() {
+        if self.is_deleting || !self.is_scan_due(LOOK_TICKS) || !self.context.flow.may_follow_deletions() {
             return;
         }
         let (now_ms, mut starts, mut asked) = (self.now_ms(), Vec::new(), ByPartition::<Vec<i64>>::new());

@@ -134,6 +134,8 @@ use transaction::{LackingMarkers, TransactionAnswer, TransactionClient};
 const TICK: Duration = Duration::from_millis(100);
 /// Ticks between these looks while nothing moves.
 const QUIET_TICKS: u32 = 5;
+/// The interval of a scan gains a tick for each so many partitions, so that many cost no more than few.
+const PARTITIONS_PER_TICK: usize = 1_000;
 /// After so much work on events, connections and the lease get their turn on the thread.
 const LONGEST_TURN: Duration = Duration::from_millis(2);
 /// A flow that stops keeps sending what it has fetched for this long.
@@ -556,6 +558,11 @@ impl CopyTask {
     /// Whether a multiple of so many ticks passed with the last one.
     fn is_due(&self, interval: u64) -> bool {
         self.ticks / interval > (self.ticks - self.ticks_passed) / interval
+    }
+
+    /// The same for work that visits every partition.
+    fn is_scan_due(&self, interval: u64) -> bool {
+        self.is_due(interval + (self.by_name.len() / PARTITIONS_PER_TICK) as u64)
     }
 
     /// Brings everything that is derived from a partition up to date with it.

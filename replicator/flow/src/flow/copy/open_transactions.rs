@@ -44,7 +44,7 @@ impl CopiedPartition {
 
 impl CopyTask {
     pub(super) fn look_for_open_transactions(&mut self) {
-        if !self.is_due(LOOK_TICKS) {
+        if !self.is_scan_due(LOOK_TICKS) {
             return;
         }
         let now_ms = self.now_ms();

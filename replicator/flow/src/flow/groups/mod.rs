@@ -184,8 +184,8 @@ impl GroupTask {
             let interval_ms = self.found.borrow().interval_ms(configured_ms);
             if is_periodic && interval_ms > configured_ms {
                 ticks.reset_at(began + Duration::from_millis(interval_ms));
-            }
-            if let Some(delay) = early_repeats.next().filter(|_| self.has_missed_selected_partition()) {
+            } else if let Some(delay) = early_repeats.next().filter(|_| self.has_missed_selected_partition())
+            {
                 ticks.reset_after(delay.min(ticks.period()));
             }
         }

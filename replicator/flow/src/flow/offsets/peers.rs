@@ -261,12 +261,13 @@ impl PeerOffsets {
         };
         let mut answers = self.look_up(&mut known, Direction::ToSource, asked, locate).await;
         for ((name, _), answers) in asked.iter().zip(&mut answers) {
-            // The position is that of a deleted topic, so nothing of the present one is copied yet.
-            if self.position(&known.view.state, name).is_some() {
-                let of_old_topic = answers
-                    .iter_mut()
-                    .filter(|answer| matches!(answer, Answer::Known(Translated::NotCopied)));
-                of_old_topic.for_each(|answer| *answer = Answer::Known(Translated::NotYetCopied(0)));
+            // If there is a position, it is that of a deleted topic, so nothing of the present one is copied yet.
+            for answer in
+                answers.iter_mut().filter(|answer| matches!(answer, Answer::Known(Translated::NotCopied)))
+            {
+                if self.position(&known.view.state, name).is_some() {
+                    *answer = Answer::Known(Translated::NotYetCopied(0));
+                }
             }
         }
         Ok(answers)

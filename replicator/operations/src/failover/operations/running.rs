@@ -1,5 +1,7 @@
 //! Steps that stop a direction of copying and start it. If only some topics move, the flows keep running for the others.
 
+use std::time::Duration;
+
 use serde_json::{Map, json};
 use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
@@ -13,7 +15,7 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::RefillNote;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic};
 use strait_replicator_flow::status::Subject;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::age_limits;
 use super::grants;
@@ -26,6 +28,10 @@ use super::waiting::Waiting;
 use super::{deleted_topics, settle};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
+
+/// How long one attempt waits for a flow to start, for each step of its scale.
+const START_WAIT: Duration = Duration::from_secs(3);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The states of a flow that copies.
 const COPYING: [StateName; 6] = [
@@ -467,6 +473,13 @@ impl Steps {
     /// Waits until a flow copies. A flow without topics and a worker whose own shards are empty stay `waiting`, and a daemon can
     /// stay `fenced`, so there the owners of the shards count.
     async fn await_copying(&self, id: &str, writes_to: Side) -> Result<(), NotDone> {
+        // Another attempt at the step would list all topics again, and so slow down the start of a large flow.
+        let deadline = Instant::now() + self.scale().extra(START_WAIT);
+        while Instant::now() < deadline
+            && matches!(self.context.status.states().get(id), Some(StateName::Waiting | StateName::Paused))
+        {
+            sleep(START_POLL_INTERVAL).await;
+        }
         let status = self
             .context
             .status

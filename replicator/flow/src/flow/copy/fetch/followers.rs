@@ -10,8 +10,6 @@ use crate::flow::source_ends::ask_source_ends;
 
 /// Ticks between two questions for the leaders' ends.
 const ASK_TICKS: u64 = 10;
-/// Each so many partitions add a tick, so that many cost no more than few.
-const PARTITIONS_PER_TICK: usize = 1_000;
 
 /// A leader's ends of the partitions that are fetched from its followers.
 pub(in crate::flow::copy) struct LeaderEnds {
@@ -91,7 +89,7 @@ impl CopyTask {
     }
 
     pub(in crate::flow::copy) fn ask_leader_ends(&mut self) {
-        if !self.is_due(ASK_TICKS + (self.by_name.len() / PARTITIONS_PER_TICK) as u64) {
+        if !self.is_scan_due(ASK_TICKS) {
             return;
         }
         let mut by_leader = BTreeMap::<i32, Vec<_>>::new();
