@@ -67,8 +67,8 @@ pub fn clusters(overview: &Overview<'_>) -> String {
 }
 
 /// The content of the page of workers. The error says why they are not known.
-pub fn workers(overview: &Overview<'_>, workers: &Result<Vec<Worker>, String>, session: &Session) -> String {
-    workers::content(overview, workers, session).into_string()
+pub fn workers(overview: &Overview<'_>, workers: &[Worker], errors: &[String], session: &Session) -> String {
+    workers::content(overview, workers, errors, session).into_string()
 }
 
 /// The content of a page of one flow.

@@ -197,8 +197,8 @@ fn names_stay_text_in_every_page() {
     let mut pages = vec![
         document(Some(&Page::EditFlow { flow: HOSTILE.to_owned() }), Some((&session, "")), HOSTILE),
         clusters(&all),
-        workers(&all, &Ok(vec![worker]), &session),
-        workers(&all, &Err(HOSTILE.to_owned()), &session),
+        workers(&all, &[worker], &[], &session),
+        workers(&all, &[], &[HOSTILE.to_owned()], &session),
         form(&edited, &session),
     ];
     for query in [&query, &Query::default()] {

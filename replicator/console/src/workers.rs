@@ -20,17 +20,21 @@ const COLUMNS: [Column; 6] = [
 
 pub(crate) fn content(
     overview: &Overview<'_>,
-    workers: &Result<Vec<Worker>, String>,
+    workers: &[Worker],
+    errors: &[String],
     session: &Session,
 ) -> Markup {
     html! {
         h1 { "Workers" }
         (reminder(overview))
         section id="workers" aria-label="Workers" {
-            @match workers {
-                Err(error) => p class="error" { "The workers are not known: " (prose(error)) },
-                Ok(workers) if workers.is_empty() => (alone(overview, session)),
-                Ok(workers) => (table("Workers", COLUMNS, workers.iter().enumerate().map(|(index, one)| row(index, one, session)), None)),
+            @for error in errors {
+                p class="error" { "Workers may be missing from this list: " (prose(error)) }
+            }
+            @if !workers.is_empty() {
+                (table("Workers", COLUMNS, workers.iter().enumerate().map(|(index, one)| row(index, one, session)), None))
+            } @else if errors.is_empty() {
+                (alone(overview, session))
             }
         }
     }

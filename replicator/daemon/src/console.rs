@@ -69,7 +69,7 @@ struct Console {
 struct RestValues {
     calls: Calls,
     settings: Option<Settings>,
-    workers: Option<Result<Vec<Worker>, String>>,
+    workers: Option<(Vec<Worker>, Vec<String>)>,
 }
 
 /// Adds the console to the routes of the REST interface.
@@ -226,8 +226,8 @@ impl Console {
             }
             Page::Clusters => Ok(strait_console::clusters(&self.overview(&flows, &clusters))),
             Page::Workers => {
-                let workers = values.workers.ok_or("such page")?;
-                Ok(strait_console::workers(&self.overview(&flows, &clusters), &workers, session))
+                let (workers, errors) = values.workers.ok_or("such page")?;
+                Ok(strait_console::workers(&self.overview(&flows, &clusters), &workers, &errors, session))
             }
             Page::NewFlow => Ok(strait_console::form(&form::of_new_flow(&clusters), session)),
             Page::EditFlow { flow } => {

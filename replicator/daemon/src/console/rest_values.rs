@@ -77,11 +77,12 @@ struct Worker {
 }
 
 /// The members of all worker groups, or why they are not known.
-pub(super) async fn workers(rest: &Router) -> Result<Vec<view::Worker>, String> {
-    let (Workers { workers, errors }, _) = get(rest, "/v1/workers").await?;
-    if !errors.is_empty() {
-        return Err(errors.join("; "));
-    }
+/// The workers, and the errors of the targets that could not list theirs.
+pub(super) async fn workers(rest: &Router) -> (Vec<view::Worker>, Vec<String>) {
+    let Workers { workers, errors } = match get(rest, "/v1/workers").await {
+        Ok((listed, _)) => listed,
+        Err(error) => return (Vec::new(), vec![error]),
+    };
     let shown = |Worker { worker, target, address, state, partition_count, shares }| view::Worker {
         name: worker,
         target,
@@ -90,7 +91,7 @@ pub(super) async fn workers(rest: &Router) -> Result<Vec<view::Worker>, String> 
         partition_count,
         shards: shares,
     };
-    Ok(workers.into_iter().map(shown).collect())
+    (workers.into_iter().map(shown).collect(), errors)
 }
 
 /// The calls of the audit log that changed something, the newest last.
