@@ -24,7 +24,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tracing::{error, info, warn};
 
+use crate::health::HealthSource;
 use crate::log::ProcessLog;
+use crate::reporting::report_shards;
 use crate::{metrics, pause_ends, rest};
 
 /// From being told to stop to the end, whatever does not answer. Flows end sooner on their own.
@@ -129,7 +131,10 @@ pub async fn replicate(
     supervisor.start_failover(failover.clone())?;
     supervisor.start_missing()?;
     let _resuming = AbortOnDrop(tokio::spawn(pause_ends::resume_when_due(control.clone(), failover.clone())));
-    let registry = metrics::registry(&status, &control, &failover, metrics)
+    let health =
+        HealthSource { status: status.clone(), control: control.clone(), failover: failover.clone() };
+    let _reporting = AbortOnDrop(tokio::spawn(report_shards(health.clone())));
+    let registry = metrics::registry(health, metrics)
         .map_err(|error| DaemonError::Metrics { reason: error.to_string() })?;
     let _exporting = exporter
         .map(|exporter| AbortOnDrop(tokio::spawn(exporter.run(registry.clone(), "strait", instance))));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_health::facts::{Clients, Facts, Finding, FlowFacts, RECENT_LOSS_MS, TopicFacts};
-use strait_health::{Health, RunningOperation};
+use strait_health::{Health, RunningOperation, ShardFacts};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
@@ -30,11 +30,30 @@ pub(crate) struct MeasuredFlow<'a> {
     pub(crate) active: Result<ActiveSide, OperationError>,
 }
 
+/// Whether the reports of other workers count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    OwnShards,
+    WholeFlow,
+}
+
 impl HealthSource {
     /// `flows` is the status of all flows, which most callers have already.
     pub(crate) fn judge(&self, flows: &[FlowStatus]) -> Health {
         let now_ms = unix_ms();
-        self.judge_measured(&self.measure(flows, now_ms), now_ms)
+        self.judge_measured(&self.measure(flows, now_ms), now_ms, Scope::WholeFlow)
+    }
+
+    /// `None` if no shard of the flow runs here.
+    pub(crate) fn of_own_shards(&self, flow: &Flow) -> Option<ShardFacts> {
+        let (id, now_ms) = (flow.id(), unix_ms());
+        let status = [self.status.flow(&id).filter(|_| self.status.runs_here(&id))?];
+        let mut facts = self.of_flow(flow, self.measure(&status, now_ms).first()?, now_ms, Scope::OwnShards);
+        if !self.status.has_partitions(&id) {
+            // These are the stored positions of all shards.
+            facts.topics.clear();
+        }
+        Some(facts.into())
     }
 
     pub(crate) fn measure<'a>(&self, flows: &'a [FlowStatus], now_ms: i64) -> Vec<MeasuredFlow<'a>> {
@@ -46,7 +65,7 @@ impl HealthSource {
         measured.collect()
     }
 
-    pub(crate) fn judge_measured(&self, flows: &[MeasuredFlow<'_>], now_ms: i64) -> Health {
+    pub(crate) fn judge_measured(&self, flows: &[MeasuredFlow<'_>], now_ms: i64, scope: Scope) -> Health {
         let (mut facts, applied) = (Facts::default(), self.control.monitored().borrow().clone());
         facts.now_ms = now_ms;
         facts.outages = self
@@ -64,7 +83,7 @@ impl HealthSource {
         for measured in flows {
             let status = measured.status;
             let Some(flow) = applied.flows.iter().find(|flow| flow.id() == status.id) else { continue };
-            let (mut found, opposite) = (self.of_flow(flow, measured, now_ms), flow.reversed().id());
+            let (mut found, opposite) = (self.of_flow(flow, measured, now_ms, scope), flow.reversed().id());
             let is_reserve = is_paused_in_file(&status.id)
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
@@ -85,7 +104,7 @@ impl HealthSource {
         Health::of(&facts)
     }
 
-    fn of_flow(&self, flow: &Flow, measured: &MeasuredFlow<'_>, now_ms: i64) -> FlowFacts {
+    fn of_flow(&self, flow: &Flow, measured: &MeasuredFlow<'_>, now_ms: i64, scope: Scope) -> FlowFacts {
         let (mut facts, status, rpo) = (FlowFacts::default(), measured.status, &measured.rpo);
         (facts.id, facts.source, facts.target) = (flow.id(), flow.source.clone(), flow.target.clone());
         // The status follows a pause and its end only after a moment.
@@ -135,11 +154,21 @@ impl HealthSource {
             .iter()
             .filter_map(|id| operations.latest(id)?.ended_at_ms)
             .max();
-        let readiness = self
-            .failover
-            .readiness
-            .latest(&status.id)
-            .filter(|latest| Some(latest.evaluated_at_ms) > moved_at_ms);
+        let evaluations = &self.failover.readiness;
+        let (readiness, others) = match scope {
+            Scope::OwnShards => (evaluations.latest_here(&status.id), None),
+            Scope::WholeFlow => (evaluations.latest(&status.id), evaluations.other_workers(&status.id)),
+        };
+        if let Some(others) = others {
+            facts.runs_elsewhere = !others.is_whole;
+            if !self.status.runs_here(&status.id) && !others.facts.is_empty() {
+                facts.state = StateName::Standby.to_string();
+            }
+            for (worker, shards, age) in others.facts {
+                facts.add_shards(&worker, shards, age.as_secs_f64());
+            }
+        }
+        let readiness = readiness.filter(|latest| Some(latest.evaluated_at_ms) > moved_at_ms);
         facts.failed_checks = readiness.map(|latest| {
             latest.failures().map(|one| Finding::new(one.check.as_str(), &one.found, &one.fix)).collect()
         });

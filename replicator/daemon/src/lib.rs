@@ -18,6 +18,8 @@ mod health;
 mod log;
 // Resumes flows whose pauses have ended.
 mod pause_ends;
+// Tells the other workers about this worker's shards.
+mod reporting;
 // The status as metrics, as REST and as pages for people.
 mod console;
 mod metrics;

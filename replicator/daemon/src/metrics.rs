@@ -22,26 +22,16 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Metrics;
 use strait_replicator_flow::status::DaemonStatus;
 use strait_replicator_operations::control::Control;
-use strait_replicator_operations::failover::Failover;
 
-use crate::health::{HealthSource, MeasuredFlow};
+use crate::health::{HealthSource, MeasuredFlow, Scope};
 
-/// A registry that shows `status` and readiness as `metrics` says.
-pub(crate) fn registry(
-    status: &DaemonStatus,
-    control: &Control,
-    failover: &Failover,
-    metrics: Metrics,
-) -> Result<Registry, prometheus::Error> {
+/// A registry that shows the status and readiness as `metrics` says. A worker exports only its own shards, because Prometheus
+/// combines the workers. The exception is the verdict, which needs all shards.
+pub(crate) fn registry(source: HealthSource, metrics: Metrics) -> Result<Registry, prometheus::Error> {
     let registry = Registry::new();
-    let source =
-        HealthSource { status: status.clone(), control: control.clone(), failover: failover.clone() };
     strait_http::register(&registry, move |families| {
         collect_changes(&source.control, families);
         collect(&source, &metrics, families);
-        for readiness in source.failover.readiness.all() {
-            readiness::collect(&readiness, metrics.detail, families);
-        }
     })?;
     Ok(registry)
 }
@@ -50,11 +40,15 @@ fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
     let HealthSource { status, failover, .. } = source;
     let (now_ms, flows) = (unix_ms(), status.flows());
     let measured = source.measure(&flows, now_ms);
-    health::collect(&source.judge_measured(&measured, now_ms), families);
+    health::collect_problems(&source.judge_measured(&measured, now_ms, Scope::OwnShards), families);
+    health::collect_verdicts(&source.judge_measured(&measured, now_ms, Scope::WholeFlow), families);
     for MeasuredFlow { status: flow, counts, rpo, active } in measured {
         let topics = flow.topics();
         flow::collect(flow, topics.len(), families);
         sync::collect(flow, metrics.detail, families);
+        if let Some(readiness) = failover.readiness.latest_here(&flow.id) {
+            readiness::collect(&readiness, metrics.detail, families);
+        }
         verification::collect(status, &flow.id, families);
         let (operation, drill) = (failover.operations.latest(&flow.id), failover.drills.last(&flow.id));
         operations::collect(&flow.id, active.as_ref().ok(), operation.as_ref(), drill.as_ref(), families);

@@ -2,6 +2,8 @@
 
 // Whether a flow can fail over now, and what that would cost.
 pub mod readiness;
+// Which shards of a flow its workers have reported.
+pub mod coverage;
 // The steps of promote, failover, reverse and failback.
 pub mod operation;
 // Where the clients of a pair of clusters work.

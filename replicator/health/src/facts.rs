@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use crate::operation::RunningOperation;
 
 #[derive(Clone, Debug, Default)]
@@ -28,8 +30,10 @@ pub struct FlowFacts {
     pub paused_until_ms: Option<i64>,
     /// It is a way back that a move has started, so only a user can have paused it.
     pub is_started_way_back: bool,
-    /// Other daemons run some or all of its shards.
+    /// Other daemons run shards that these facts do not cover.
     pub runs_elsewhere: bool,
+    /// This worker runs none of its shards, and knows them from the reports of other workers.
+    pub has_only_reports: bool,
     pub rpo_target_seconds: f64,
     /// The applications' topics that it copies, by their names at the source.
     pub topics: BTreeMap<String, TopicFacts>,
@@ -55,7 +59,7 @@ pub struct FlowFacts {
 /// A loss is a problem for this long. The ledger keeps it for good.
 pub const RECENT_LOSS_MS: i64 = 15 * 60 * 1_000;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TopicFacts {
     pub remote_topic: String,
@@ -65,6 +69,7 @@ pub struct TopicFacts {
     /// The partitions that are neither running nor about to, each with its state and the reason.
     pub troubled_partitions: Vec<(i32, String, String)>,
     /// Another flow from the same source, along which the clients of this topic have left.
+    #[serde(skip)]
     pub left_by: Option<String>,
 }
 
@@ -125,6 +130,11 @@ impl FlowFacts {
     /// This daemon then sees only stored positions, which do not tell how far behind the copy is.
     pub(crate) fn is_copied_by_another(&self) -> bool {
         ["standby", "fenced"].contains(&self.state.as_str())
+    }
+
+    /// Whether the daemons that copy it may reach a source that this one cannot.
+    pub(crate) fn may_be_reached_by_another(&self) -> bool {
+        self.is_copied_by_another() || self.has_only_reports && self.state != "unreachable"
     }
 
     pub(crate) fn other_cluster(&self, cluster: &str) -> &str {

@@ -194,7 +194,7 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
     }
     match hop.flow.filter(|flow| !flow.is_paused()) {
         Some(flow) if flow.runs_elsewhere => notes.push(format!(
-            "Other daemons run some or all of {}, so ask them too. The alerts cover all daemons.",
+            "Other daemons run some or all of {}, and this one has no current report from them, so ask them too.",
             flow.id
         )),
         Some(flow) if flow.failed_checks.is_none() && flow.operation.is_none() => {

@@ -21,6 +21,8 @@ mod problem;
 mod step;
 // Numbers and sentences.
 mod text;
+// The facts of several workers.
+mod workers;
 // Situations with their answers.
 #[cfg(test)]
 mod tests;
@@ -31,3 +33,4 @@ pub use moves::SPLIT_BRAIN_MS;
 pub use operation::RunningOperation;
 pub use problem::{Code, Problem, Severity};
 pub use step::{Action, NextStep, Section};
+pub use workers::ShardFacts;

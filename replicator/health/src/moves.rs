@@ -62,7 +62,7 @@ fn lost_active_cluster(facts: &Facts, placement: &Placement<'_>) -> Option<Probl
     let running = hop.flow.or(hop.opposite).and_then(|flow| flow.operation.as_ref());
     let step = if running.is_some_and(|operation| operation.kind == "failover" && operation.to == *to) {
         NextStep::show("Wait for the failover to end.", id, Section::Operation)
-    } else if hop.flow.is_some_and(FlowFacts::is_copied_by_another) && !facts.is_down(to) {
+    } else if hop.flow.is_some_and(FlowFacts::may_be_reached_by_another) && !facts.is_down(to) {
         NextStep::show(
             format!("Ask the daemon that runs the flow whether it reaches {from}."),
             id,

@@ -298,3 +298,32 @@ fn a_move_must_not_leave_the_new_side_without_a_copy_for_long() {
         (Code::NoCopy, "The promote is waiting: stop billing.")
     );
 }
+
+#[test]
+fn a_worker_judges_the_shards_that_others_report() {
+    let stop: Change =
+        |facts| orders(facts).troubled_partitions.push((3, "refused".into(), "too large".into()));
+    let cases: [(Change, f64, Verdict, &str); 4] = [
+        (|_| {}, 4.0, Verdict::Protected, "any records of the last 4 s"),
+        (
+            |facts| orders(facts).rpo_seconds = Some(58.0),
+            4.0,
+            Verdict::Unknown,
+            "any records that this daemon has not seen",
+        ),
+        (fall_behind, 0.0, Verdict::Unprotected, "7 records of the last"),
+        (stop, 4.0, Verdict::Unprotected, "any records of the last 4 s"),
+    ];
+    for (change, age_seconds, verdict, loss) in cases {
+        for state in ["running", "standby"] {
+            let mut facts =
+                Facts { flows: vec![flow("east", "west", ("orders", "east.orders"))], ..Facts::default() };
+            let mut reported = facts.clone();
+            change(&mut reported);
+            facts.flows[0].state = state.into();
+            facts.flows[0].add_shards("worker-2", reported.flows.remove(0).into(), age_seconds);
+            let set = Health::of(&facts).topic_sets.remove(0);
+            assert!(set.verdict == verdict && set.loss.describe().starts_with(loss), "{state}: {set:#?}");
+        }
+    }
+}

@@ -16,6 +16,8 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// A longer list is read less often, because encoding it takes CPU time from the copy.
 const PARTITIONS_PER_INTERVAL: usize = 20_000;
 const MOST_INTERVALS: usize = 10;
+/// After this time, a failure that workers report was found during the wait.
+const REPORT_DELAY_MS: i64 = 30_000;
 /// A partition in any other state does not move until somebody acts.
 const MOVING: [&str; 8] = [
     "running",
@@ -51,6 +53,27 @@ struct Distance {
     unmeasured: usize,
     /// A partition that is behind and does not move.
     stopped: Option<String>,
+}
+
+impl Distance {
+    /// A worker lists only its own partitions, but its `readiness` covers all. They have caught up once the oldest record that may be
+    /// missing is younger than the wait.
+    fn of_workers(readiness: &Value, since_ms: i64) -> Self {
+        let loss = &readiness["loss"];
+        let is_fresh = loss["measured_at_ms"].as_i64() > Some(since_ms);
+        let times = readiness["evaluated_at_ms"].as_i64().zip(loss["seconds"].as_f64());
+        if is_fresh && times.is_some_and(|(at_ms, seconds)| at_ms - (seconds * 1_000.0) as i64 > since_ms) {
+            return Self::default();
+        }
+        let left = loss["records"].as_i64().unwrap_or_default();
+        let mut checks = readiness["checks"].as_array().into_iter().flatten();
+        let failed = checks.find(|check| check["check"] == "partitions" && check["level"] == "failure");
+        // A partition without a position leaves the loss unknown for good.
+        let is_lasting = is_fresh || readiness["evaluated_at_ms"].as_i64() > Some(since_ms + REPORT_DELAY_MS);
+        let stopped =
+            failed.filter(|_| is_lasting).and_then(|check| check["found"].as_str()).map(str::to_owned);
+        Self { total: left, left, unmeasured: usize::from(!is_fresh || left == 0), stopped }
+    }
 }
 
 impl Goals {
@@ -101,7 +124,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         .max()
         .map_or(0, |at_ms| at_ms + 10);
     let (begun, mut goals, mut progress) = (Instant::now(), Goals::default(), Progress::new());
-    let mut pause = INTERVAL;
+    let (worker_since_ms, mut pause, mut largest) = (time_of_worker(daemon)?, INTERVAL, 0);
     loop {
         std::thread::sleep(pause);
         let partitions = match read() {
@@ -109,15 +132,24 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
             other => other?,
         };
         pause = INTERVAL * (partitions.len() / PARTITIONS_PER_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
-        let Distance { total, left, unmeasured, stopped } = goals.measure(&partitions, since_ms);
+        let Distance { total, left, unmeasured, stopped } = match worker_since_ms {
+            None => goals.measure(&partitions, since_ms),
+            Some(since_ms) => match daemon.read(&["v1", "flows", flow, "readiness"]) {
+                Err(failure) if failure.cause() == Some(Cause::Unreachable) => {
+                    Distance::of_workers(&Value::Null, since_ms)
+                }
+                other => Distance::of_workers(&other?, since_ms),
+            },
+        };
+        largest = total.max(largest);
         let end = |result: &str| {
-            let count = Some(partitions.len()).filter(|count| *count > 0);
+            let count = Some(partitions.len()).filter(|count| *count > 0 && worker_since_ms.is_none());
             show_end(
                 output,
                 [json!(flow), json!(result), json!(count), json!((unmeasured == 0).then_some(left))],
             )
         };
-        let inactivity = (stopped.is_some() || partitions.is_empty()).then(|| inactivity(daemon, flow));
+        let inactivity = (stopped.is_some() || unmeasured > 0).then(|| inactivity(daemon, flow));
         if let Some(stopped) = inactivity.flatten().or(stopped) {
             drop(progress);
             end("stopped")?;
@@ -125,20 +157,16 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         }
         if left == 0 && unmeasured == 0 {
             drop(progress);
-            let count = partitions.len();
-            output::tell(&match workers_of(daemon, flow) {
-                Some(0 | 1) => format!("{flow} has caught up; partitions: {count}"),
-                _ => format!(
-                    "this worker's part of {flow} has caught up; partitions: {count}. Ask the other workers about theirs"
-                ),
+            output::tell(&match worker_since_ms {
+                None => format!("{flow} has caught up; partitions: {}", partitions.len()),
+                Some(_) => format!("{flow} has caught up on all of its workers"),
             });
             return end("caught_up");
         }
         let detail = match unmeasured {
             0 => format!("{left} records to copy"),
-            _ if partitions.is_empty() => {
-                "the flow has no partitions yet, or other workers copy them".to_owned()
-            }
+            _ if worker_since_ms.is_some() => "not all workers have reported their progress yet".to_owned(),
+            _ if partitions.is_empty() => "the flow has no partitions yet".to_owned(),
             _ => format!("at least {left} records to copy; partitions not measured yet: {unmeasured}"),
         };
         if let Some(limit) = timeout.filter(|limit| begun.elapsed() >= *limit) {
@@ -149,19 +177,16 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
                 format!("{flow} has not caught up after {}: {detail}", humantime::format_duration(limit)),
             ));
         }
-        progress.show((total - left) as f64 / total as f64, &detail);
+        progress.show((largest - left) as f64 / largest as f64, &detail);
     }
 }
 
-/// How many workers have shards of the flow; 0 without a worker group, and `None` if any workers are unknown.
-fn workers_of(daemon: &DaemonArguments, flow: &str) -> Option<usize> {
-    let answer = daemon.read(&["v1", "workers"]).ok().filter(|answer| answer["errors"].is_null())?;
-    let prefix = format!("{flow}#");
-    let has_shard = |worker: &&Value| {
-        let mut shards = worker["shares"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        worker["state"] == "rebalancing" || shards.any(|shard| shard.starts_with(&prefix))
-    };
-    Some(answer["workers"].as_array()?.iter().filter(has_shard).count())
+/// The time by the daemon's clock, if other workers may have shards of the flow.
+fn time_of_worker(daemon: &DaemonArguments) -> Result<Option<i64>, Failure> {
+    let is_alone = daemon.read(&["v1", "workers"]).is_ok_and(|answer| {
+        answer["errors"].is_null() && answer["workers"].as_array().is_some_and(Vec::is_empty)
+    });
+    Ok(if is_alone { None } else { daemon.read(&["v1", "health"])?["evaluated_at_ms"].as_i64() })
 }
 
 /// The reason, if the flow rests because of a move.
@@ -186,6 +211,25 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn workers_have_caught_up_when_all_that_may_be_missing_is_younger_than_the_wait() {
+        for (case, measured_at_ms, seconds, records, level, expected) in [
+            ("caught up", Some(15_000), 4.0, 9, "ok", (0, 0, false)),
+            ("behind", Some(15_000), 40.0, 9, "ok", (9, 0, false)),
+            ("measured before the wait", Some(9_000), 0.0, 0, "ok", (0, 1, false)),
+            ("a report is missing", None, 4.0, 0, "warning", (0, 1, false)),
+            ("stopped", Some(15_000), 40.0, 9, "failure", (9, 0, true)),
+        ] {
+            let readiness = json!({
+                "evaluated_at_ms": 20_000,
+                "loss": { "measured_at_ms": measured_at_ms, "seconds": seconds, "records": records },
+                "checks": [{ "check": "partitions", "level": level, "found": "t-0 is refused" }],
+            });
+            let Distance { left, unmeasured, stopped, .. } = Distance::of_workers(&readiness, 10_000);
+            assert_eq!((left, unmeasured, stopped.is_some()), expected, "{case}");
+        }
+    }
 
     #[test]
     fn the_goal_is_the_end_that_was_first_seen() {

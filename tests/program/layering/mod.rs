@@ -51,6 +51,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "strait-replicator-operations",
         &[
+            "strait-health",
             "strait-replicator-flow",
             "strait-replicator-core",
             "strait-failover",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use strait_health::Health;
 use strait_http::{Families, Kind};
 
-pub(super) fn collect(health: &Health, families: &mut Families) {
+pub(super) fn collect_problems(health: &Health, families: &mut Families) {
     for problem in health.problems() {
         let labels = [
             ("flow", problem.flow.as_str()),
@@ -20,6 +20,9 @@ pub(super) fn collect(health: &Health, families: &mut Families) {
             1.0,
         );
     }
+}
+
+pub(super) fn collect_verdicts(health: &Health, families: &mut Families) {
     let mut verdicts = BTreeMap::new();
     for set in &health.topic_sets {
         let worst = verdicts.entry(set.flow.as_str()).or_insert(set.verdict);

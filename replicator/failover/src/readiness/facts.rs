@@ -184,8 +184,6 @@ pub struct CopyFacts {
     pub own_topics: Vec<String>,
     /// Other workers or an active instance may copy partitions that this instance does not know of.
     pub is_shared: bool,
-    /// Other workers copy partitions that are not among `partitions`.
-    pub lacks_partitions: bool,
     /// The most important error that the flow has now.
     pub error: Option<String>,
     /// Age of the oldest record that is not at the target.

@@ -7,7 +7,7 @@ use super::text::{between, seconds};
 use super::{GroupReplay, LossEstimate, PartitionLoss};
 
 /// Partitions that an estimate names.
-const MOST_PARTITIONS: usize = 10;
+pub(super) const MOST_PARTITIONS: usize = 10;
 /// Groups that an estimate names.
 const MOST_GROUPS: usize = 1_000;
 /// The source is asked more often: what it took since is no estimate of an outage yet.
@@ -59,8 +59,7 @@ fn known_records(copy: &CopyFacts) -> Option<i64> {
         return copy.last_loss.map(|(records, _)| records);
     }
     let records: i64 = of_applications(copy).filter_map(PartitionFacts::missing).sum();
-    let is_known =
-        !copy.lacks_partitions && of_applications(copy).all(|partition| partition.missing().is_some());
+    let is_known = of_applications(copy).all(|partition| partition.missing().is_some());
     (is_known || records > 0).then_some(records)
 }
 

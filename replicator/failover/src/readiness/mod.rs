@@ -10,6 +10,8 @@ mod loss;
 mod rpo;
 // Numbers and lists.
 mod text;
+// The results of several workers.
+mod workers;
 
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
@@ -18,6 +20,7 @@ use utoipa::ToSchema;
 use facts::Facts;
 pub use rpo::{RpoHistory, RpoHour, RpoSample};
 pub use text::counted;
+pub use workers::WorkerReadiness;
 
 /// What is checked, in the order in which it is shown.
 #[derive(

@@ -93,7 +93,6 @@ fn well() -> Facts {
             has_application_topics: true,
             own_topics: Vec::new(),
             is_shared: false,
-            lacks_partitions: false,
             error: None,
             rpo_seconds: Some(0.5),
             produced_per_second: Some(20.0),
@@ -694,16 +693,51 @@ fn the_loss_is_unknown_while_the_source_hides_a_topic() {
     assert_eq!((loss.records, loss.bytes, loss.seconds), (None, None, None));
 }
 
-#[test]
-fn a_worker_whose_own_partitions_are_level_does_not_know_the_loss() {
+/// A worker whose partitions are level, unless `change` says otherwise.
+fn worker(name: &str, change: fn(&mut Facts)) -> WorkerReadiness {
     let mut facts = well();
     facts.copy.partitions.iter_mut().for_each(|partition| partition.position = partition.source_end);
     facts.copy.rpo_seconds = Some(0.0);
-    for (lacks_partitions, expected) in [(false, (Some(0), Some(0.0))), (true, (None, None))] {
-        facts.copy.lacks_partitions = lacks_partitions;
-        let loss = Readiness::of(&facts).loss;
-        assert_eq!((loss.records, loss.seconds), expected);
+    change(&mut facts);
+    WorkerReadiness {
+        has_partitions: facts.copy.has_application_topics,
+        has_first_shard: !facts.is_synced_elsewhere,
+        ..WorkerReadiness::new(name.to_owned(), Readiness::of(&facts))
     }
+}
+
+#[test]
+fn a_worker_whose_own_partitions_are_level_does_not_know_the_loss() {
+    for (is_whole, expected) in [(true, (Some(0), Some(0.0))), (false, (None, None))] {
+        let Readiness { loss, checks, .. } = worker("a", |_| {}).with_others(&[], is_whole);
+        assert_eq!((loss.records, loss.seconds), expected);
+        assert_eq!(loss.measured_at_ms.is_some(), is_whole);
+        assert_eq!(checks.iter().all(|result| result.level == Level::Ok), is_whole);
+    }
+}
+
+#[test]
+fn a_worker_without_shards_answers_with_the_results_of_the_others() {
+    let asked = worker("a", |facts| {
+        (facts.copy, facts.is_synced_elsewhere) =
+            (CopyFacts { is_shared: true, ..CopyFacts::default() }, true);
+    });
+    let earlier = worker("b", |facts| facts.now_ms -= 4_000);
+    let whole = asked.with_others(std::slice::from_ref(&earlier), true);
+    assert!(whole.checks.iter().all(|result| result.level == Level::Ok), "{whole:#?}");
+    assert_eq!((whole.loss.records, whole.loss.seconds), (Some(0), Some(4.0)));
+
+    let stopped = |name| {
+        worker(name, |facts| {
+            let partition = &mut facts.copy.partitions[0];
+            (partition.state, partition.position) =
+                (StateName::Refused, partition.source_end.map(|end| end - 7));
+        })
+    };
+    let whole = asked.with_others(&[earlier, stopped("c"), stopped("d")], true);
+    assert_eq!((whole.is_ready, whole.loss.records), (false, Some(14)));
+    let failures = Vec::from_iter(whole.failures().map(|result| result.found.as_str()));
+    assert_eq!(failures, ["orders-0 is refused (on c; the same level on 1 other worker)"]);
 }
 
 #[test]

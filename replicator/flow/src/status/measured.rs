@@ -6,14 +6,19 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::partitions::{PartitionStatus, SourceEnd};
+use super::partitions::{PartitionStatus, SourceEnd, TotalLag};
 use super::{DaemonStatus, FlowStatus};
 use crate::clock::unix_ms;
+
+/// A summary reuses the total lag for this long for each so many partitions. Computing it holds the lock that the copy needs too.
+const TOTAL_AGE: (Duration, usize) = (Duration::from_millis(100), 10_000);
 
 /// What was measured of one flow.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Measured {
     ends: Ends,
+    /// The last total, and when it was computed.
+    pub(super) total: Option<(TotalLag, Instant)>,
     /// Positions as they are stored; counts while no part of the flow lists its own.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
 }
@@ -38,6 +43,13 @@ impl FlowStatus {
         self.parts.partitions().chain(beside)
     }
 
+    /// The last total lag of a large flow, if a summary may still show it.
+    pub(super) fn recent_total(&self) -> Option<TotalLag> {
+        let (total, at) = self.measured.total?;
+        let steps = u32::try_from(total.partitions / TOTAL_AGE.1).ok()?;
+        (at.elapsed() < TOTAL_AGE.0 * steps && total.partitions == self.listed().count()).then_some(total)
+    }
+
     /// Computes the lag of each partition as of now.
     pub(super) fn measure_partitions(&mut self) {
         let now = (Instant::now(), unix_ms());
@@ -55,9 +67,11 @@ impl DaemonStatus {
         self.lock().get(flow).is_some_and(|flow| flow.parts.have_partitions())
     }
 
-    /// How many partitions of a flow this daemon lists. Unlike a summary, this does not compute their lag.
+    /// How many partitions a flow has. A worker estimates that from its own shards.
     pub fn partition_count(&self, flow: &str) -> usize {
-        self.lock().get(flow).map_or(0, |flow| flow.listed().count())
+        let listed = self.lock().get(flow).map_or(0, |flow| flow.listed().count());
+        let shards = self.started_shards(flow);
+        shards.first().map_or(listed, |shard| listed * usize::from(shard.of) / shards.len())
     }
 
     /// Partitions of which the source's end was not told for so long.

@@ -147,7 +147,7 @@ impl PartitionStatus {
 }
 
 /// What partitions lag together. A sum is unknown where nothing is known, or where what is known is level and the rest is not known.
-#[derive(Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct TotalLag {
     pub(super) partitions: usize,
     /// The earliest of the partitions' times.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use strait_replicator_core::copy::StateName;
-use strait_replicator_core::shares::{Shard, Traffic};
+use strait_replicator_core::shares::{Shard, Share, Traffic};
 use tokio::time::Instant;
 
 use super::clusters::{ClusterFailure, Clusters};
@@ -201,6 +201,14 @@ impl Shards {
         self.running.values_mut().for_each(ShardStatus::see_answers);
     }
 
+    /// How many of them no other daemon runs.
+    fn owned(&self) -> usize {
+        self.running
+            .values()
+            .filter(|shard| ![StateName::Standby, StateName::Fenced].contains(&shard.state))
+            .count()
+    }
+
     pub(super) fn have_partitions(&self) -> bool {
         self.running.values().any(|shard| shard.partitions.is_some())
     }
@@ -212,17 +220,10 @@ impl FlowStatus {
         let (parts, measured) = (std::mem::take(&mut self.parts), std::mem::take(&mut self.measured));
         let mut merged = self.clone();
         (self.parts, self.measured) = (parts, measured);
-        self.measure_partitions();
         let parts = &self.parts;
         merged.state = parts.state().unwrap_or(self.state);
         merged.is_synced_elsewhere = self.leaves_first_shard_to_others();
-        let own = parts
-            .running
-            .values()
-            .filter(|shard| ![StateName::Standby, StateName::Fenced].contains(&shard.state))
-            .count();
-        merged.runs_elsewhere = merged.is_synced_elsewhere
-            || parts.running.keys().filter_map(|shard| shard.share).any(|share| usize::from(share.of) > own);
+        merged.runs_elsewhere = self.leaves_shards_to_others();
         if merged.state == StateName::Standby && parts.running.is_empty() && self.inactive.is_some() {
             // This worker has no shard that would show the hold.
             merged.state = StateName::Paused;
@@ -281,6 +282,12 @@ impl FlowStatus {
         self.runs_elsewhere && self.errors.iter().all(|error| error.subject != Subject::Source)
     }
 
+    fn leaves_shards_to_others(&self) -> bool {
+        let (running, own) = (&self.parts.running, self.parts.owned());
+        self.leaves_first_shard_to_others()
+            || running.keys().filter_map(|shard| shard.share).any(|share| usize::from(share.of) > own)
+    }
+
     fn leaves_first_shard_to_others(&self) -> bool {
         match self.parts.running.iter().find(|(shard, _)| shard.is_first()) {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
@@ -299,10 +306,17 @@ impl FlowStatus {
     }
 
     /// Takes over the partitions that the parts of `flow` list, else those whose positions are stored, and sums their lag.
-    fn set_partitions(&mut self, flow: &Self, detail: Detail) {
+    fn set_partitions(&mut self, flow: &mut Self, detail: Detail) {
         let (hidden, unmeasured) = (self.hidden_names(), self.hidden_partitions());
-        let shown = flow.listed().filter(|one| !hidden.contains(one.topic.as_str()));
-        let total = TotalLag::of(shown.clone().chain(&unmeasured));
+        let is_shown = |one: &&PartitionStatus| !hidden.contains(one.topic.as_str());
+        let recent = flow.recent_total().filter(|_| detail == Detail::Totals && hidden.is_empty());
+        let total = recent.unwrap_or_else(|| {
+            flow.measure_partitions();
+            let total = TotalLag::of(flow.listed().filter(is_shown).chain(&unmeasured));
+            flow.measured.total = Some((total, Instant::now()));
+            total
+        });
+        let shown = flow.listed().filter(is_shown);
         let mut partitions = Vec::new();
         if detail == Detail::Partitions {
             let mut rows = Vec::from_iter(
@@ -390,6 +404,26 @@ impl DaemonStatus {
     /// Whether another daemon syncs the flow's topics, groups and ACLs.
     pub fn is_synced_elsewhere(&self, flow: &str) -> bool {
         self.lock().get(flow).is_some_and(FlowStatus::leaves_first_shard_to_others)
+    }
+
+    /// Whether other daemons run some or all of the flow's shards.
+    pub fn runs_elsewhere(&self, flow: &str) -> bool {
+        self.lock().get(flow).is_some_and(FlowStatus::leaves_shards_to_others)
+    }
+
+    /// Whether this daemon runs any of the flow's shards.
+    pub fn runs_here(&self, flow: &str) -> bool {
+        self.lock().get(flow).is_some_and(|flow| flow.parts.owned() > 0)
+    }
+
+    /// The shards of a divided flow that run here and know their partitions.
+    pub fn started_shards(&self, flow: &str) -> Vec<Share> {
+        let flows = self.lock();
+        let running = flows.get(flow).into_iter().flat_map(|flow| &flow.parts.running);
+        running
+            .filter(|(_, status)| status.partitions.is_some())
+            .filter_map(|(shard, _)| shard.share)
+            .collect()
     }
 
     /// Changes one part's status; unknown flows are ignored.

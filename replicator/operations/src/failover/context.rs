@@ -70,12 +70,10 @@ impl FailoverContext {
 
     /// The handle of a flow whose groups and ACLs this daemon syncs. The registry also keeps those of flows that another daemon has taken over.
     pub(super) fn synced_here(&self, id: &str) -> Option<FlowHandle> {
-        self.flows.get(id).filter(|handle| {
-            handle.is_running() || self.status.summary(id).is_some_and(|status| !status.is_synced_elsewhere)
-        })
+        self.flows.get(id).filter(|handle| handle.is_running() || !self.status.is_synced_elsewhere(id))
     }
 
-    /// How much more time the work on a flow's pair gets, by the partitions that this daemon knows of.
+    /// How much more time the work on a flow's pair gets, by its number of partitions.
     pub(super) fn scale(&self, flow: &Flow) -> Scale {
         let counts = [flow.id(), flow.reversed().id()].map(|id| self.status.partition_count(&id));
         Scale::of(counts[0].max(counts[1]))

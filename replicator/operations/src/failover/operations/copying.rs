@@ -93,8 +93,7 @@ impl Steps {
         leg.check_target_kept_copy(&self.context).await?;
         // The status cannot tell: it has only this worker's partitions, and shows no lag for a burst that has just arrived.
         let ends = leg.ends_to_copy().await?;
-        let runs_elsewhere =
-            self.context.status.summary(&leg.flow.id()).is_none_or(|status| status.runs_elsewhere);
+        let runs_elsewhere = self.context.status.runs_elsewhere(&leg.flow.id());
         let until_stored =
             Duration::from_millis(if runs_elsewhere { leg.flow.position_interval_ms } else { 0 });
         let deadline = Instant::now() + NEARLY_LEVEL + until_stored;

@@ -4,7 +4,6 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use strait_failover::readiness::facts::CopyFacts;
 use strait_failover::readiness::{Readiness, RpoHistory, RpoHour, RpoSample};
 use strait_replicator_flow::clock::unix_ms;
 use tracing::debug;
@@ -32,11 +31,14 @@ pub(super) struct KeptHistory {
 }
 
 impl KeptHistory {
-    pub(super) fn add(&mut self, readiness: &Readiness, copy: &CopyFacts) {
-        let (at_ms, loss) = (readiness.evaluated_at_ms, &readiness.loss);
-        // A worker keeps the history of its own shards, for whichever worker runs them next.
-        let own = copy.rpo_seconds.filter(|_| copy.lacks_partitions && !copy.has_hidden_topics);
-        self.samples.add(RpoSample { at_ms, seconds: loss.seconds.or(own), records: loss.records });
+    /// While the other workers' shards are unknown, a worker keeps the history of its `own`, for whichever worker runs them next.
+    pub(super) fn add(&mut self, whole: &Readiness, own: &Readiness) {
+        let (at_ms, loss) = (whole.evaluated_at_ms, &whole.loss);
+        self.samples.add(RpoSample {
+            at_ms,
+            seconds: loss.seconds.or(own.loss.seconds),
+            records: loss.records,
+        });
     }
 
     pub(super) fn samples(&self, now_ms: i64) -> Vec<RpoSample> {

@@ -153,8 +153,6 @@ impl Looker {
         };
         let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
-        let lacks_partitions =
-            status.runs_elsewhere && !flow.paused && !context.control.configuration().worker_group.is_empty();
         Some(Facts {
             flow: id.to_owned(),
             now_ms,
@@ -185,7 +183,6 @@ impl Looker {
                 has_application_topics: !of_applications.is_empty() || has_handed_over,
                 own_topics,
                 is_shared,
-                lacks_partitions,
                 open_at_target: self.writers.open_transactions(),
                 same_offsets: super::copied::same_offsets_facts(&status, flow),
                 ..copy_facts(status, &mut self.rates, kept, now_ms)

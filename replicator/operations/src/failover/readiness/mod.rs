@@ -26,24 +26,30 @@ mod writers;
 mod reverse;
 // What would have been lost, over a day.
 mod history;
+// What workers tell each other.
+mod worker_reports;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use strait_failover::readiness::{Readiness, RpoSample};
+use strait_failover::coverage::Coverage;
+use strait_failover::readiness::{Readiness, RpoSample, WorkerReadiness};
+use strait_health::ShardFacts;
 use strait_replicator_core::selection::IdlePattern;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
 use super::way_back::with_moved_topics;
+use crate::control::ControlError;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
 use look::Looker;
 use strait_failover::readiness::facts::SelectionFacts;
+pub use worker_reports::OtherWorkers;
 
 /// Flows begin to copy before they are looked at.
 const FIRST_PAUSE: Duration = Duration::from_secs(3);
@@ -66,7 +72,7 @@ pub struct Evaluations {
 /// One flow.
 #[derive(Default)]
 struct Evaluated {
-    latest: Mutex<Option<Readiness>>,
+    latest: Mutex<Option<Checked>>,
     history: Mutex<KeptHistory>,
     /// As of the last look at which the source answered.
     idle_patterns: Mutex<Vec<IdlePattern>>,
@@ -74,6 +80,13 @@ struct Evaluated {
     selection: Mutex<selection::CompiledSelection>,
     /// Who looks at the flow; one at a time.
     looker: tokio::sync::Mutex<Looker>,
+}
+
+/// The result of one look, and the shards that ran here when it began.
+#[derive(Clone)]
+struct Checked {
+    own: WorkerReadiness,
+    shards: Coverage,
 }
 
 /// Why a flow is not evaluated.
@@ -93,16 +106,38 @@ impl Evaluations {
         Self { context, clusters, credentials: CheckedCredentials::default(), flows: Arc::default() }
     }
 
-    /// What was found last; nothing before the first look.
+    /// What was found last, here and by the flow's other workers; nothing before the first look.
     pub fn latest(&self, flow: &str) -> Option<Readiness> {
-        let known = lock(&self.flows).get(flow).cloned()?;
-        lock(&known.latest).clone()
+        Some(self.of_whole_flow(&self.checked(flow)?))
     }
 
     /// The same of all flows.
     pub fn all(&self) -> Vec<Readiness> {
-        let known: Vec<Arc<Evaluated>> = lock(&self.flows).values().cloned().collect();
-        known.iter().filter_map(|flow| lock(&flow.latest).clone()).collect()
+        let flows = Vec::from_iter(lock(&self.flows).keys().cloned());
+        flows.iter().filter_map(|flow| self.latest(flow)).collect()
+    }
+
+    /// What was found last in this daemon's own shards.
+    pub fn latest_here(&self, flow: &str) -> Option<Readiness> {
+        Some(self.checked(flow)?.own.readiness)
+    }
+
+    /// `None` unless other workers should be copying a part of the flow.
+    pub fn other_workers(&self, flow: &str) -> Option<OtherWorkers> {
+        let mut others = worker_reports::read(&self.context, flow)?;
+        others.is_whole &= self.checked(flow).is_some_and(|checked| self.is_current(&checked));
+        Some(others)
+    }
+
+    /// Tells the other workers these facts about this worker's shards, and their readiness.
+    pub async fn report(&self, flow: &Flow, facts: ShardFacts) -> Result<(), ControlError> {
+        let checked = self.checked(&flow.id()).filter(|checked| self.is_current(checked));
+        worker_reports::write(&self.context, flow, facts, checked.map(|checked| checked.own)).await
+    }
+
+    /// The time until the next [report](Self::report) is due.
+    pub fn report_interval(&self, flow: &Flow) -> Duration {
+        worker_reports::interval(&self.context, flow)
     }
 
     /// The patterns of a flow that matched no topic at the last look.
@@ -142,9 +177,9 @@ impl Evaluations {
     /// Looks again. Clusters that do not answer are waited for some seconds, and then are not known.
     pub async fn evaluate(&self, flow: &str) -> Result<Readiness, EvaluateError> {
         let known = self.of_flow(flow).ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
-        let readiness = self.look(flow, &known).await;
-        let readiness = readiness.ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
-        *lock(&known.latest) = Some(readiness.clone());
+        let checked = self.look(flow, &known).await.ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
+        let readiness = self.of_whole_flow(&checked);
+        *lock(&known.latest) = Some(checked);
         Ok(readiness)
     }
 
@@ -195,33 +230,57 @@ impl Evaluations {
 
     async fn renew(&self, id: &str, known: &Evaluated) {
         let Some(first) = self.look(id, known).await else { return };
-        let before = lock(&known.latest).clone();
+        let before = lock(&known.latest).clone().map(|checked| checked.own.readiness);
         let is_news = match &before {
-            Some(before) => first.is_worse_than(before),
-            None => !first.is_ready,
+            Some(before) => first.own.readiness.is_worse_than(before),
+            None => !first.own.readiness.is_ready,
         };
         let shown = if is_news {
             tokio::time::sleep(SECOND_LOOK).await;
-            let Some(second) = self.look(id, known).await else { return };
-            match &before {
-                Some(before) => first.confirmed_by(second, before),
-                None => second,
+            let Some(mut second) = self.look(id, known).await else { return };
+            if let Some(before) = &before {
+                second.own.readiness = first.own.readiness.confirmed_by(second.own.readiness, before);
             }
+            second
         } else {
             first
         };
         *lock(&known.latest) = Some(shown);
     }
 
-    async fn look(&self, id: &str, known: &Evaluated) -> Option<Readiness> {
+    async fn look(&self, id: &str, known: &Evaluated) -> Option<Checked> {
         let mut looker = known.looker.lock().await;
+        let shards = worker_reports::own_shards(&self.context, id);
         let facts = Box::pin(looker.look(self, id, &known.history)).await?;
         if let Ok(selection) = &facts.selection {
             lock(&known.idle_patterns).clone_from(&selection.idle_patterns);
             lock(&known.stranded_topics).clone_from(&selection.stranded_topics);
         }
-        let readiness = Readiness::of(&facts);
-        lock(&known.history).add(&readiness, &facts.copy);
-        Some(readiness)
+        let mut own = WorkerReadiness::new(self.context.instance.clone(), Readiness::of(&facts));
+        own.has_partitions = facts.copy.has_application_topics && self.context.status.has_partitions(id);
+        own.has_first_shard = !facts.is_synced_elsewhere;
+        let checked = Checked { own, shards };
+        let whole = self.of_whole_flow(&checked);
+        lock(&known.history).add(&whole, &checked.own.readiness);
+        Some(checked)
+    }
+
+    fn checked(&self, flow: &str) -> Option<Checked> {
+        let known = lock(&self.flows).get(flow).cloned()?;
+        lock(&known.latest).clone()
+    }
+
+    /// Whether this daemon still runs the shards that it has checked, and no others.
+    fn is_current(&self, checked: &Checked) -> bool {
+        checked.shards == worker_reports::own_shards(&self.context, &checked.own.readiness.flow)
+    }
+
+    fn of_whole_flow(&self, checked: &Checked) -> Readiness {
+        match worker_reports::read(&self.context, &checked.own.readiness.flow) {
+            Some(others) => {
+                checked.own.with_others(&others.readiness, others.is_whole && self.is_current(checked))
+            }
+            None => checked.own.readiness.clone(),
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! The worker at the source's site has no shards, but people send it their questions and moves all the same.
 
+use std::process::Command;
+
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{Kafka, OURS};
-use strait_cluster_tests::topic;
 use strait_cluster_tests::world::World;
+use strait_cluster_tests::{binary, topic};
 
 use super::{TOPIC, start_at_sites};
 
@@ -20,9 +22,17 @@ fn a_worker_without_shards_hides_no_failed_check_and_no_lost_site() -> Result<()
     let (flow, readiness) = (format!("/v1/flows/{FLOW}"), format!("/v1/flows/{FLOW}/readiness"));
     workers[WEST].wait_answer(&flow, |flow| flow["state"] == "running")?;
     workers[EAST].wait_answer(&flow, |flow| flow["state"] == "standby")?;
+    let verdict =
+        |expected: &'static str| move |health: &Value| health["topic_sets"][0]["verdict"] == expected;
+    workers[EAST].wait_answer("/v1/health", verdict("protected"))?;
+    let mut wait = Command::new(binary::path());
+    let waited =
+        wait.args(["flow", "wait", "--timeout", "120s", "--address", &workers[EAST].address()]).output()?;
+    ensure!(waited.status.success(), "{}", String::from_utf8_lossy(&waited.stderr));
 
     workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": [TOPIC] }))?;
-    workers[WEST].wait_answer(&readiness, |found| found["checks"].to_string().contains("-0 is paused"))?;
+    workers[EAST].wait_answer(&readiness, |found| found["checks"].to_string().contains("-0 is paused"))?;
+    workers[EAST].wait_answer("/v1/health", verdict("unprotected"))?;
     let refusal = workers[EAST].operate(FLOW, "promote", &json!({})).expect_err("a refusal").to_string();
     ensure!(refusal.contains("is paused") && !refusal.contains("close_source"), "{refusal}");
 

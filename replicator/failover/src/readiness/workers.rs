@@ -1,0 +1,113 @@
+//! The readiness of a flow that several workers share. Each worker checks its own shards, and the worst result counts.
+
+use std::cmp::Reverse;
+
+use serde::{Deserialize, Serialize};
+
+use super::loss::MOST_PARTITIONS;
+use super::text::counted;
+use super::{Check, CheckResult, Level, LossEstimate, Readiness};
+
+/// What one worker has found in its own shards.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct WorkerReadiness {
+    pub worker: String,
+    pub readiness: Readiness,
+    /// It copies partitions of applications.
+    pub has_partitions: bool,
+    /// It syncs the groups, the permissions and the schemas.
+    pub has_first_shard: bool,
+}
+
+impl WorkerReadiness {
+    pub fn new(worker: String, readiness: Readiness) -> Self {
+        Self { worker, readiness, has_partitions: false, has_first_shard: false }
+    }
+
+    /// Its result of a check, if that can add to what another worker has found.
+    fn result(&self, check: Check) -> Option<&CheckResult> {
+        let can_judge = match check {
+            Check::Groups | Check::Permissions | Check::Schemas => self.has_first_shard,
+            Check::TargetHealthy
+            | Check::RemoteTopics
+            | Check::Lag
+            | Check::Partitions
+            | Check::Transactions
+            | Check::OtherWriters
+            | Check::ReverseFlow
+            | Check::SameOffsets => self.has_partitions,
+            Check::SourceReachable
+            | Check::Verification
+            | Check::Clocks
+            | Check::Headroom
+            | Check::Credentials
+            | Check::Drill => return None,
+        };
+        let result = self.readiness.checks.iter().find(|result| result.check == check)?;
+        (can_judge || result.level == Level::Failure).then_some(result)
+    }
+
+    /// The readiness of the whole flow, as of this worker's check. `is_whole` says that the results cover every shard.
+    pub fn with_others(&self, others: &[Self], is_whole: bool) -> Readiness {
+        let (all, mut whole) = (Vec::from_iter([self].into_iter().chain(others)), self.readiness.clone());
+        for result in &mut whole.checks {
+            if let Some(worst) = worst_result(&all, result.check) {
+                *result = worst;
+            }
+            if !is_whole && result.check == Check::Partitions && result.level == Level::Ok {
+                result.level = Level::Warning;
+                result.found = "some shards have no current report from their workers".to_owned();
+                result.fix =
+                    "evaluate readiness again in a moment; `strait tools worker list` shows the workers"
+                        .to_owned();
+            }
+        }
+        whole.is_ready = whole.checks.iter().all(|result| result.level != Level::Failure);
+        if let Some(first) = all.iter().find(|one| one.has_first_shard) {
+            whole.replay.clone_from(&first.readiness.replay);
+        }
+        let copying = Vec::from_iter(all.iter().filter(|one| one.has_partitions).map(|one| &one.readiness));
+        let copying = if copying.is_empty() { vec![&self.readiness] } else { copying };
+        let longest = copying.iter().try_fold(0.0, |longest, one| Some(one.drain_seconds?.max(longest)));
+        whole.drain_seconds = longest.filter(|_| is_whole);
+        whole.loss = total_loss(&copying, whole.evaluated_at_ms, is_whole);
+        whole
+    }
+}
+
+fn worst_result(all: &[&WorkerReadiness], check: Check) -> Option<CheckResult> {
+    let results = || all.iter().filter_map(|one| Some((&one.worker, one.result(check)?)));
+    let (worker, worst) = results().min_by_key(|(_, result)| Reverse(result.level))?;
+    let found = match results().filter(|(_, result)| result.level == worst.level).count() - 1 {
+        0 => format!("{} (on {worker})", worst.found),
+        more => format!("{} (on {worker}; the same level on {})", worst.found, counted(more, "other worker")),
+    };
+    Some(CheckResult { found, ..worst.clone() })
+}
+
+/// A sum with unknown parts is a lower bound, and unknown if it is zero.
+fn total_loss(copying: &[&Readiness], at_ms: i64, is_whole: bool) -> LossEstimate {
+    let losses = || copying.iter().map(|one| &one.loss);
+    let sum = |part: fn(&LossEstimate) -> Option<i64>| {
+        let known = losses().filter_map(part).fold(0, i64::saturating_add);
+        (known > 0 || is_whole && losses().all(|loss| part(loss).is_some())).then_some(known)
+    };
+    // What the source has accepted since a worker's check may be missing too.
+    let aged = copying.iter().filter_map(|one| {
+        Some(one.loss.seconds? + at_ms.saturating_sub(one.evaluated_at_ms).max(0) as f64 / 1_000.0)
+    });
+    let is_measured = is_whole && losses().all(|loss| loss.seconds.is_some());
+    let mut partitions = Vec::from_iter(losses().flat_map(|loss| loss.partitions.clone()));
+    partitions.sort_by_key(|partition| Reverse(partition.records));
+    partitions.truncate(MOST_PARTITIONS);
+    LossEstimate {
+        records: sum(|loss| loss.records),
+        bytes: sum(|loss| loss.bytes),
+        seconds: aged
+            .reduce(f64::max)
+            .filter(|_| is_measured || losses().any(|loss| loss.seconds > Some(0.0))),
+        measured_at_ms: losses().map(|loss| loss.measured_at_ms).min().flatten().filter(|_| is_measured),
+        partitions,
+    }
+}
