@@ -52,9 +52,10 @@ fn unnamed_pattern(facts: &Facts, sets: &[Protection], flow: Pair) -> Option<Str
         .then(|| format!("no problem names {MISTYPED_PATTERN} of {flow}"))
 }
 
-/// A daemon that shares its flows with others cannot know, and a set of deleted topics has nothing to measure.
+/// A standby cannot know, and a set of deleted topics has nothing to measure.
 fn withheld_verdict(facts: &Facts, sets: &[Protection]) -> Option<String> {
-    let can_know = !facts.has(Circumstance::SeveralDaemons) && !facts.has(Circumstance::DeletedTopic);
+    let has_standby = facts.has(Circumstance::SeveralDaemons) && !facts.setup.are_workers;
+    let can_know = !has_standby && !facts.has(Circumstance::DeletedTopic);
     let has_topics = |set: &Protection| routes(facts).iter().any(|route| route.pair() == set.pair());
     let set = sets
         .iter()
