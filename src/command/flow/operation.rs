@@ -464,7 +464,7 @@ pub(super) fn tell_warnings(plan: &Value) {
     output::tell(match plan["way_back"].as_str() {
         Some("two_way") => {
             "the clusters replicate in both directions: producers use the SOURCE name on both \
-             clusters, and consumers at the target read both names:"
+             clusters, and consumers read both names at the cluster to which they move:"
         }
         _ => {
             "clients use the topic name of the cluster that they are connected to; what they write \
