@@ -52,13 +52,21 @@ fn must_be_ready(asked: Move) -> Option<Pair> {
 
 /// The command shows the warnings of a dry run before it asks for confirmation. The operator heeds this one only if it is true.
 async fn is_warned_of_second_cluster(stage: &mut Stage, asked: Move) -> bool {
-    if third_cluster(&stage.facts(), asked).is_none() {
+    if third_cluster(&stage.facts(), asked).is_none() && !has_arrived_by_another_path(stage, asked) {
         return false;
     }
     let plan = stage
         .post(&format!("flows/{}/{}?dry_run=true", asked.flow, asked.operation), options_of(asked))
         .await;
     plan.is_ok_and(|plan| plan["warnings"].to_string().contains("opens a second cluster"))
+}
+
+/// Whether producers already work at the destination, so that the cluster which this move leaves has only a copy of their topic.
+fn has_arrived_by_another_path(stage: &Stage, asked: Move) -> bool {
+    let (facts, target) = (stage.facts(), asked.flow.target);
+    asked.operation == Operation::Promote
+        && facts.arrived_by.get(&target).is_some_and(|flow| *flow != asked.flow)
+        && facts.topics.values().any(|state| state.producers_at == target)
 }
 
 fn options_of(asked: Move) -> Value {
