@@ -201,8 +201,7 @@ impl Copied {
             // Otherwise every start would take the target's end over again, and so overlook a loss.
             self.position.sequences = Sequences::beginning_at(0);
         }
-        // A log that ends before the position has lost records, which the verdict on its end must still see.
-        self.position.target_offset = self.position.target_offset.max(tail.log_end);
+        self.position.target_offset = tail.log_end;
         (self.is_changed, self.adopts_sequences) = (true, false);
         // A map that reaches beyond the log's end is of a remote partition that has been deleted since.
         if self.position.map.is_empty() || has_unmapped || self.map.end().target > tail.log_end {

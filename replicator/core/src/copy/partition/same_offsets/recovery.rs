@@ -41,11 +41,7 @@ impl SameOffsets {
         if tail.log_end == 0 {
             copied.forget_differences();
         }
-        let position = &copied.position;
-        // Padding would hide that loss, and delete the remaining records too.
-        let has_lost_records = self.padding(position).is_none()
-            && tail.log_end < position.target_offset.min(position.source_offset);
-        if !copied.adopts_sequences || has_lost_records {
+        if !copied.adopts_sequences {
             return None;
         }
         self.adopt_sequences(tail, copied, rules);

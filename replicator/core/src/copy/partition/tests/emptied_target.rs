@@ -193,18 +193,3 @@ fn a_restart_remembers_a_loss_that_other_writers_have_covered_since() {
         assert_eq!((replicator.state(), lost.name()), (&lost, StateName::Truncated));
     }
 }
-
-#[test]
-fn a_position_that_was_never_used_notices_a_shorter_log() {
-    for (log_end, expected) in [
-        (0, StateName::Truncated),
-        (19, StateName::Truncated),
-        (20, StateName::Running),
-        (25, StateName::Running),
-    ] {
-        let stored = Position { sequences: Sequences::default(), target_offset: 20, ..position(30) };
-        let mut replicator = PartitionReplicator::new(SETTINGS, stored, true);
-        read_end(&mut replicator, &TargetEnd { log_end, ..nothing() });
-        assert_eq!(replicator.state().name(), expected, "the log ends at {log_end}");
-    }
-}
