@@ -66,7 +66,7 @@ pub fn clusters(overview: &Overview<'_>) -> String {
     clusters::content(overview).into_string()
 }
 
-/// The content of the page of workers. The error says why they are not known.
+/// The content of the page of workers. The errors say why some may be missing.
 pub fn workers(overview: &Overview<'_>, workers: &[Worker], errors: &[String], session: &Session) -> String {
     workers::content(overview, workers, errors, session).into_string()
 }

@@ -76,7 +76,6 @@ struct Worker {
     shares: Vec<String>,
 }
 
-/// The members of all worker groups, or why they are not known.
 /// The workers, and the errors of the targets that could not list theirs.
 pub(super) async fn workers(rest: &Router) -> (Vec<view::Worker>, Vec<String>) {
     let Workers { workers, errors } = match get(rest, "/v1/workers").await {
