@@ -224,6 +224,7 @@ mod tests {
         let other = Router::new().route("/v1/audit", get(async || "no JSON"));
         assert!(settings(&other, "a--b").await.is_none());
         assert!(calls(&other).await.events(0).is_empty());
-        assert_eq!(workers(&other).await.err().as_deref(), Some("404 Not Found"));
+        let (listed, errors) = workers(&other).await;
+        assert_eq!((listed.len(), errors), (0, vec!["404 Not Found".to_owned()]));
     }
 }

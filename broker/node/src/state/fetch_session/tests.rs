@@ -1,17 +1,12 @@
 //! Sessions as a client uses them.
 
+use strait_wire::message::fetch::FetchPartition;
+
 use super::*;
 
 fn requested(index: i32, fetch_offset: i64) -> SessionPartition {
-    SessionPartition {
-        topic: TopicKey::Name("orders".to_owned()),
-        index,
-        current_leader_epoch: -1,
-        log_start_offset: -1,
-        fetch_offset,
-        last_fetched_epoch: -1,
-        max_bytes: 1,
-    }
+    let partition = FetchPartition { partition: index, fetch_offset, ..FetchPartition::default() };
+    SessionPartition::new(&TopicKey::Name("orders".to_owned()), &partition)
 }
 
 fn change(requested: Vec<SessionPartition>) -> Change {
@@ -44,7 +39,9 @@ fn only_what_changed_is_named() {
     assert!(!session.answered(&wanted[0], SENT, false, false));
     assert!(session.answered(&wanted[0], SentOffsets { high_watermark: 6, ..SENT }, false, false));
     assert!(session.answered(&wanted[1], SENT, false, true));
-    assert!(session.answered(&wanted[1], SENT, false, false));
+    let id = sessions.keep(session);
+    let (session, wanted, _) = sessions.begin(id, 2, false, Change::default()).expect("the next");
+    assert!(session.expect("a session").answered(&wanted[1], SENT, false, false));
 }
 
 #[test]
