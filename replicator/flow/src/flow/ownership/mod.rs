@@ -13,7 +13,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
 use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Owner, State, Value};
+use strait_replicator_core::state_record::{Key, Owner, State, Value};
 use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
@@ -387,7 +387,11 @@ impl Renewed {
         );
         let (is_rebuilt, mut known) = (state.is_rebuilt(&self.view.state).await?, self.view.state.clone());
         if is_rebuilt {
-            known.retain(|key| self.view.state.get(key).is_some_and(outlives_rebuild));
+            // The flow may already have written to the new topics, and must recognize those batches.
+            known.retain(|key| {
+                !matches!(key, Key::Producer { .. } | Key::Feed { .. })
+                    || self.view.state.get(key).is_some_and(is_set_apart)
+            });
         }
         self.view.replace(state.restore(&known, &parts).await?);
         for claim in &self.claims {
@@ -398,19 +402,6 @@ impl Renewed {
             });
         }
         Ok(())
-    }
-}
-
-/// Whether a record is written again to a target that has lost all remote topics.
-fn outlives_rebuild(record: &Value) -> bool {
-    match record {
-        // The flow may already have written to the new topics, and must recognize those batches.
-        Value::Producer { .. } | Value::Feed(_) => is_set_apart(record),
-        // A position that the flow has never used accepts any end of its remote partition, and would hide the loss of the records before it.
-        Value::Position(position) => {
-            position.target_offset == 0 || !position.sequences.is_empty() || !position.map.is_empty()
-        }
-        _ => true,
     }
 }
 

@@ -21,6 +21,9 @@ pub(super) struct Copied {
     pub(super) map: OffsetMap,
     /// The position has no history, so the target's sequences are taken over.
     pub(super) adopts_sequences: bool,
+    /// A move or the planner has chosen the position, and the target's end was not read since. Unlike one that results from a reset, it
+    /// relies on the records below its target offset. It is stored without a map, by which the next instance recognizes it.
+    pub(super) is_unused: bool,
     /// The position must be stored.
     is_changed: bool,
     /// The position means nothing: it is never stored.
@@ -41,6 +44,7 @@ impl Copied {
         Self {
             map: map_of(&position),
             adopts_sequences,
+            is_unused: adopts_sequences && position.map.is_empty(),
             is_changed: false,
             is_held: false,
             is_map_broken: false,
@@ -94,6 +98,9 @@ impl Copied {
             // Whoever continues from here must take the target's sequences over too, and not count them as copied records.
             position.sequences = Sequences::default();
         }
+        if self.is_unused {
+            position.map.clear();
+        }
         (position, chunks)
     }
 
@@ -117,6 +124,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
+        self.is_unused = false;
         self.forget_target_loss();
         // The offsets that are jumped over would be translated to an offset before records that the map does not know.
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
@@ -201,7 +209,9 @@ impl Copied {
             // Otherwise every start would take the target's end over again, and so overlook a loss.
             self.position.sequences = Sequences::beginning_at(0);
         }
-        self.position.target_offset = tail.log_end;
+        // A log that ends before an unused position has lost records, which the verdict on its end must still see.
+        let expected_end = if std::mem::take(&mut self.is_unused) { self.position.target_offset } else { 0 };
+        self.position.target_offset = tail.log_end.max(expected_end);
         (self.is_changed, self.adopts_sequences) = (true, false);
         // A map that reaches beyond the log's end is of a remote partition that has been deleted since.
         if self.position.map.is_empty() || has_unmapped || self.map.end().target > tail.log_end {

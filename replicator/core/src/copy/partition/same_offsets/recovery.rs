@@ -41,7 +41,12 @@ impl SameOffsets {
         if tail.log_end == 0 {
             copied.forget_differences();
         }
-        if !copied.adopts_sequences {
+        let position = &copied.position;
+        // Padding would hide that loss, and delete the remaining records too.
+        let has_lost_records = copied.is_unused
+            && self.padding(position).is_none()
+            && tail.log_end < position.target_offset.min(position.source_offset);
+        if !copied.adopts_sequences || has_lost_records {
             return None;
         }
         self.adopt_sequences(tail, copied, rules);
@@ -123,6 +128,7 @@ impl SameOffsets {
     }
 
     fn adopt_sequences(&mut self, tail: &TargetEnd, copied: &mut Copied, rules: &Rules) {
+        copied.is_unused = false;
         tail.sequences.iter().for_each(|(origin, sequence)| copied.position.sequences.set(origin, sequence));
         let (source_offset, target_offset) = (copied.position.source_offset, copied.position.target_offset);
         if self.padding(&copied.position).is_none() {

@@ -193,3 +193,33 @@ fn a_restart_remembers_a_loss_that_other_writers_have_covered_since() {
         assert_eq!((replicator.state(), lost.name()), (&lost, StateName::Truncated));
     }
 }
+
+#[test]
+fn a_position_that_was_never_used_notices_a_shorter_log_unless_it_was_reset() {
+    for (is_reset, log_end, expected) in [
+        (false, 0, StateName::Truncated),
+        (false, 19, StateName::Truncated),
+        (false, 20, StateName::Running),
+        (false, 25, StateName::Running),
+        (true, 0, StateName::Running),
+    ] {
+        for restarts in [false, true] {
+            let unused = Position { sequences: Sequences::default(), target_offset: 20, ..position(30) };
+            let mut replicator = PartitionReplicator::new(SETTINGS, unused, true);
+            if is_reset {
+                replicator.reset_to(0);
+            }
+            if restarts {
+                replicator.store_again();
+                let (stored, _) = replicator.take_changed_position().expect("a position");
+                replicator = PartitionReplicator::new(SETTINGS, stored, true);
+            }
+            read_end(&mut replicator, &TargetEnd { log_end, ..nothing() });
+            assert_eq!(
+                replicator.state().name(),
+                expected,
+                "end: {log_end}, reset: {is_reset}, restart: {restarts}"
+            );
+        }
+    }
+}
