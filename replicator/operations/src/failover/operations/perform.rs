@@ -37,7 +37,7 @@ impl Steps {
             self.restore_selection().await?;
         }
         let done = match step {
-            Step::Check => self.check(with, findings),
+            Step::Check => self.check(with, findings).await,
             Step::CloseSource => self.close(Side::Source, operation, findings).await,
             Step::CloseTarget => self.close(Side::Target, operation, findings).await,
             Step::OpenSource => self.open(Side::Source, with, operation, findings).await,
@@ -118,9 +118,17 @@ impl Steps {
     }
 
     /// Notes the readiness of the direction in which clients move.
-    fn check(&self, with: &FailoverOperations, findings: &mut Findings) -> Tried {
+    async fn check(&self, with: &FailoverOperations, findings: &mut Findings) -> Tried {
         let flow = self.configured_flow()?;
         let id = if self.asked.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
+        // The worker that has accepted the operation may not have this worker's latest report.
+        if !self.context.control.configuration().worker_group.is_empty()
+            && let Some(judged) = with.flow_that_must_be_ready(&flow, &self.asked)
+            && with.readiness.latest(&judged).is_some_and(|readiness| !readiness.is_ready)
+        {
+            let checked = Box::pin(with.check_readiness(&judged, self.asked.is_drill)).await;
+            checked.map_err(|refusal| NotDone::lasting(refusal.to_string()))?;
+        }
         findings.readiness = with.readiness.latest(&id);
         if self.asked.kind == OperationKind::Failover {
             self.note_stopped_partitions(findings);

@@ -350,7 +350,7 @@ impl FailoverOperations {
         let admission = self.admission(flow, &scoped, &reverse, copied).await?;
         let unsent = admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow))?;
         if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
-            self.check_readiness(&judged, asked).await?;
+            self.check_readiness(&judged, asked.is_drill).await?;
         }
         // The clocks of two daemons may differ, but the order of operations must not.
         let earlier = record
@@ -463,7 +463,7 @@ impl FailoverOperations {
         })
     }
 
-    async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
+    pub(super) async fn check_readiness(&self, flow: &str, is_drill: bool) -> Result<(), OperationError> {
         // What failed at the last look may have passed since. Nor does a look count from before the last move or verification.
         let verified_at_ms = self.context.status.verification(flow).and_then(|last| last.ended_at_ms);
         let moved_at_ms =
@@ -477,7 +477,7 @@ impl FailoverOperations {
             }
         };
         // A drill that failed can be repeated.
-        let failed = readiness.failures().filter(|found| !(asked.is_drill && found.check == Check::Drill));
+        let failed = readiness.failures().filter(|found| !(is_drill && found.check == Check::Drill));
         let failed: Vec<String> =
             failed.map(|check| format!("{}: {}", check.check.as_str(), check.found)).collect();
         if failed.is_empty() { Ok(()) } else { Err(OperationError::NotReady(failed.join("; "))) }

@@ -31,10 +31,12 @@ fn a_worker_without_shards_hides_no_failed_check_and_no_lost_site() -> Result<()
     ensure!(waited.status.success(), "{}", String::from_utf8_lossy(&waited.stderr));
 
     workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": [TOPIC] }))?;
-    workers[EAST].wait_answer(&readiness, |found| found["checks"].to_string().contains("-0 is paused"))?;
-    workers[EAST].wait_answer("/v1/health", verdict("unprotected"))?;
+    let names_pause = |found: &Value| found["checks"].to_string().contains("-0 is paused");
+    workers[WEST].wait_answer(&readiness, names_pause)?;
     let refusal = workers[EAST].operate(FLOW, "promote", &json!({})).expect_err("a refusal").to_string();
     ensure!(refusal.contains("is paused") && !refusal.contains("close_source"), "{refusal}");
+    workers[EAST].wait_answer(&readiness, names_pause)?;
+    workers[EAST].wait_answer("/v1/health", verdict("unprotected"))?;
 
     workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": null }))?;
     workers[EAST].operate(FLOW, "promote", &json!({ "force": true }))?;
