@@ -26,7 +26,7 @@ use strait_replicator_operations::control::Control;
 use crate::health::{HealthSource, MeasuredFlow, Scope};
 
 /// A registry that shows the status and readiness as `metrics` says. A worker exports only its own shards, because Prometheus
-/// combines the workers. The exception is the verdict, which needs all shards.
+/// combines the workers. The exceptions are the verdict and the costs of a failover, which need all shards.
 pub(crate) fn registry(source: HealthSource, metrics: Metrics) -> Result<Registry, prometheus::Error> {
     let registry = Registry::new();
     strait_http::register(&registry, move |families| {
@@ -40,14 +40,20 @@ fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
     let HealthSource { status, failover, .. } = source;
     let (now_ms, flows) = (unix_ms(), status.flows());
     let measured = source.measure(&flows, now_ms);
-    health::collect_problems(&source.judge_measured(&measured, now_ms, Scope::OwnShards), families);
-    health::collect_verdicts(&source.judge_measured(&measured, now_ms, Scope::WholeFlow), families);
+    let own = source.judge_measured(&measured, now_ms, Scope::OwnShards);
+    let is_shared = flows.iter().any(|flow| flow.runs_elsewhere);
+    let whole = is_shared.then(|| source.judge_measured(&measured, now_ms, Scope::WholeFlow));
+    health::collect_problems(&own, families);
+    health::collect_verdicts(whole.as_ref().unwrap_or(&own), families);
     for MeasuredFlow { status: flow, counts, rpo, active } in measured {
         let topics = flow.topics();
         flow::collect(flow, topics.len(), families);
         sync::collect(flow, metrics.detail, families);
         if let Some(readiness) = failover.readiness.latest_here(&flow.id) {
             readiness::collect(&readiness, metrics.detail, families);
+        }
+        if let Some(readiness) = failover.readiness.latest(&flow.id) {
+            readiness::collect_costs(&readiness, families);
         }
         verification::collect(status, &flow.id, families);
         let (operation, drill) = (failover.operations.latest(&flow.id), failover.drills.last(&flow.id));

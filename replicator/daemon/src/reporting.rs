@@ -33,10 +33,12 @@ async fn report(source: &HealthSource, flow: &Flow) {
     loop {
         tokio::time::sleep(readiness.report_interval(flow)).await;
         let (gatherer, gathered) = (source.clone(), flow.clone());
-        let Ok(Some(facts)) = spawn_blocking(move || gatherer.of_own_shards(&gathered)).await else {
-            continue;
+        let reported = match spawn_blocking(move || gatherer.of_own_shards(&gathered)).await {
+            Ok(Some(facts)) => readiness.report(flow, facts).await.map_err(|error| error.to_string()),
+            Ok(None) => continue,
+            Err(error) => Err(error.to_string()),
         };
-        match readiness.report(flow, facts).await {
+        match reported {
             Ok(()) => _ = last_failure.end(),
             Err(error) => {
                 if let Some(error) = last_failure.news(&error) {

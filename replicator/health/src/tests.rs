@@ -327,3 +327,14 @@ fn a_worker_judges_the_shards_that_others_report() {
         }
     }
 }
+
+#[test]
+fn the_report_of_a_worker_that_is_handing_over_is_kept() {
+    let [mut asked, mut first, second] =
+        ["own", "orders", "payments"].map(|topic| flow("east", "west", (topic, topic)));
+    (asked.state, first.state) = ("standby".into(), "standby".into());
+    asked.add_shards("worker-2", first.into(), 0.0);
+    asked.add_shards("worker-3", second.into(), 0.0);
+    assert_eq!(Vec::from_iter(asked.topics.keys()), ["orders", "payments"]);
+    assert_eq!(asked.state, "running");
+}

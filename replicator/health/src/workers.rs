@@ -39,11 +39,11 @@ impl From<FlowFacts> for ShardFacts {
 impl FlowFacts {
     /// Adds what another worker has reported `age_seconds` ago.
     pub fn add_shards(&mut self, worker: &str, shards: ShardFacts, age_seconds: f64) {
-        if self.state == "standby" {
+        if self.state == "standby" && !self.has_only_reports {
             // Its own figures come from stored positions.
             (self.topics, self.rpo_seconds, self.has_only_reports) = (BTreeMap::new(), None, true);
-            self.state = shards.state;
-        } else if self.state == "running" && shards.state == "throttled" {
+        }
+        if self.state == "standby" || self.state == "running" && shards.state == "throttled" {
             self.state = shards.state;
         }
         for (name, mut topic) in shards.topics {

@@ -18,7 +18,6 @@ pub(super) fn collect(readiness: &Readiness, detail: Detail, families: &mut Fami
     let at = readiness.evaluated_at_ms as f64 / 1_000.0;
     let help = "When the checks were last carried out.";
     families.add("strait_failover_evaluated_timestamp_seconds", help, Kind::Gauge, &[id], at);
-    collect_costs(readiness, families);
     if detail != Detail::Flow {
         for group in &readiness.replay {
             let Some(records) = group.records else { continue };
@@ -30,7 +29,7 @@ pub(super) fn collect(readiness: &Readiness, detail: Detail, families: &mut Fami
 }
 
 /// What is not known has no series.
-fn collect_costs(readiness: &Readiness, families: &mut Families) {
+pub(super) fn collect_costs(readiness: &Readiness, families: &mut Families) {
     let loss = &readiness.loss;
     let replayed: i64 = readiness.replay.iter().filter_map(|group| group.records).sum();
     for (name, help, value) in [

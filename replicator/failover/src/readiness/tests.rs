@@ -713,6 +713,10 @@ fn a_worker_whose_own_partitions_are_level_does_not_know_the_loss() {
         assert_eq!((loss.records, loss.seconds), expected);
         assert_eq!(loss.measured_at_ms.is_some(), is_whole);
         assert_eq!(checks.iter().all(|result| result.level == Level::Ok), is_whole);
+        assert_eq!(
+            checks.iter().any(|result| (result.check, result.level) == (Check::Lag, Level::Ok)),
+            is_whole
+        );
     }
 }
 

@@ -20,6 +20,34 @@ pub struct WorkerReadiness {
     pub has_first_shard: bool,
 }
 
+/// Who has the facts for a check.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Judge {
+    FirstShard,
+    EveryShard,
+    AnyWorker,
+}
+
+fn judge_of(check: Check) -> Judge {
+    match check {
+        Check::Groups | Check::Permissions | Check::Schemas => Judge::FirstShard,
+        Check::TargetHealthy
+        | Check::RemoteTopics
+        | Check::Lag
+        | Check::Partitions
+        | Check::Transactions
+        | Check::OtherWriters
+        | Check::ReverseFlow
+        | Check::SameOffsets => Judge::EveryShard,
+        Check::SourceReachable
+        | Check::Verification
+        | Check::Clocks
+        | Check::Headroom
+        | Check::Credentials
+        | Check::Drill => Judge::AnyWorker,
+    }
+}
+
 impl WorkerReadiness {
     pub fn new(worker: String, readiness: Readiness) -> Self {
         Self { worker, readiness, has_partitions: false, has_first_shard: false }
@@ -27,22 +55,10 @@ impl WorkerReadiness {
 
     /// Its result of a check, if that can add to what another worker has found.
     fn result(&self, check: Check) -> Option<&CheckResult> {
-        let can_judge = match check {
-            Check::Groups | Check::Permissions | Check::Schemas => self.has_first_shard,
-            Check::TargetHealthy
-            | Check::RemoteTopics
-            | Check::Lag
-            | Check::Partitions
-            | Check::Transactions
-            | Check::OtherWriters
-            | Check::ReverseFlow
-            | Check::SameOffsets => self.has_partitions,
-            Check::SourceReachable
-            | Check::Verification
-            | Check::Clocks
-            | Check::Headroom
-            | Check::Credentials
-            | Check::Drill => return None,
+        let can_judge = match judge_of(check) {
+            Judge::FirstShard => self.has_first_shard,
+            Judge::EveryShard => self.has_partitions,
+            Judge::AnyWorker => return None,
         };
         let result = self.readiness.checks.iter().find(|result| result.check == check)?;
         (can_judge || result.level == Level::Failure).then_some(result)
@@ -55,7 +71,12 @@ impl WorkerReadiness {
             if let Some(worst) = worst_result(&all, result.check) {
                 *result = worst;
             }
-            if !is_whole && result.check == Check::Partitions && result.level == Level::Ok {
+            let lacks_report = match judge_of(result.check) {
+                Judge::FirstShard => !all.iter().any(|one| one.has_first_shard),
+                Judge::EveryShard => !is_whole,
+                Judge::AnyWorker => false,
+            };
+            if lacks_report && result.level == Level::Ok {
                 result.level = Level::Warning;
                 result.found = "some shards have no current report from their workers".to_owned();
                 result.fix =

@@ -406,6 +406,11 @@ impl DaemonStatus {
         self.lock().get(flow).is_some_and(FlowStatus::leaves_first_shard_to_others)
     }
 
+    /// The opposite, except that an unknown flow is synced nowhere.
+    pub fn is_synced_here(&self, flow: &str) -> bool {
+        self.lock().get(flow).is_some_and(|flow| !flow.leaves_first_shard_to_others())
+    }
+
     /// Whether other daemons run some or all of the flow's shards.
     pub fn runs_elsewhere(&self, flow: &str) -> bool {
         self.lock().get(flow).is_some_and(FlowStatus::leaves_shards_to_others)

@@ -70,7 +70,7 @@ impl FailoverContext {
 
     /// The handle of a flow whose groups and ACLs this daemon syncs. The registry also keeps those of flows that another daemon has taken over.
     pub(super) fn synced_here(&self, id: &str) -> Option<FlowHandle> {
-        self.flows.get(id).filter(|handle| handle.is_running() || !self.status.is_synced_elsewhere(id))
+        self.flows.get(id).filter(|handle| handle.is_running() || self.status.is_synced_here(id))
     }
 
     /// How much more time the work on a flow's pair gets, by its number of partitions.

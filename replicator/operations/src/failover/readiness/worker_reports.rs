@@ -97,7 +97,7 @@ pub(super) async fn write(
     let report =
         Report { at_ms: unix_ms(), valid_for_ms, shards: own_shards(context, &id), facts, readiness };
     context.control.write_document(&id, &REPORTS.with_id(&context.instance), &report).await?;
-    if !context.status.is_synced_elsewhere(&id) {
+    if context.status.is_synced_here(&id) {
         for (worker, _) in Vec::from_iter(stored(context, &id).filter(|(_, report)| report.age() > KEPT)) {
             context.control.remove_document(&id, &REPORTS.with_id(worker)).await?;
         }
