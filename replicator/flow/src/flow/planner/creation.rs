@@ -13,8 +13,10 @@ use super::requests::{MOST_ROUNDS, count};
 use super::{PlanError, Planner};
 use crate::create_topic::is_about_settings;
 
-/// Topics of one plan.
-const TOPICS_AT_ONCE: usize = 500;
+/// The fewest and the most topics that one plan may create. Their records are copied before more are created.
+const TOPICS_AT_ONCE: (usize, usize) = (500, 4_000);
+/// A plan may create this many times the topics of the plan before it, because each plan visits all earlier partitions again.
+const GROWTH: usize = 4;
 /// A topic that the target refuses is tried again after this time.
 const REFUSED_FOR: Duration = Duration::from_secs(5);
 
@@ -40,8 +42,8 @@ impl Planner {
             let trial = Trial::new(topic.configs.clone());
             (topic.name.clone(), TopicTrial { topic, trial })
         });
-        // Their records are copied before more are made.
-        let mut wanted: BTreeMap<String, TopicTrial> = wanted.take(TOPICS_AT_ONCE).collect();
+        let at_once = (self.last_created * GROWTH).clamp(TOPICS_AT_ONCE.0, TOPICS_AT_ONCE.1);
+        let mut wanted: BTreeMap<String, TopicTrial> = wanted.take(at_once).collect();
         let mut created = Vec::new();
         for _ in 0..MOST_ROUNDS {
             for validate_only in [false, true] {
@@ -59,6 +61,7 @@ impl Planner {
                 break;
             }
         }
+        self.last_created = created.len();
         Ok(created)
     }
 

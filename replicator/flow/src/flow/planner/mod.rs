@@ -172,6 +172,8 @@ pub(super) struct Planner {
     conflicts: BTreeMap<String, String>,
     /// Remote topics that the target does not make.
     refused: BTreeMap<String, RefusedTopic>,
+    /// How many remote topics the last plan has created.
+    last_created: usize,
     /// Changes of settings that the target does not make.
     unmade: UnmadeChanges,
     started: Instant,
@@ -222,6 +224,7 @@ impl Planner {
             begun: BTreeMap::new(),
             conflicts: BTreeMap::new(),
             refused: BTreeMap::new(),
+            last_created: 0,
             unmade: UnmadeChanges::default(),
             started: Instant::now(),
             said: BTreeSet::new(),
@@ -372,8 +375,8 @@ impl Planner {
         self.note_latest_ends(&listing.source).await?;
         let mut has_changed = false;
         // A new topic reveals which defaults it inherits. The second pass corrects them before any record is copied.
-        for _ in 0..2 {
-            let touched = self.apply(&listing).await?;
+        for may_create in [true, false] {
+            let touched = self.apply(&listing, may_create).await?;
             if touched.is_empty() {
                 break;
             }

@@ -23,7 +23,11 @@ struct Requests {
 
 impl Planner {
     /// Brings remote topics in line with the source's; gives those that changed. The first share does this for all.
-    pub(super) async fn apply(&mut self, listing: &Listing) -> Result<Vec<String>, PlanError> {
+    pub(super) async fn apply(
+        &mut self,
+        listing: &Listing,
+        may_create: bool,
+    ) -> Result<Vec<String>, PlanError> {
         let is_first = self.context.shard.is_first();
         let sources = self.source_topics(listing);
         if is_first {
@@ -35,7 +39,7 @@ impl Planner {
         }
         let drift = self.find_drift(listing);
         self.unmade.retain(&requests.alter.keys().cloned().collect());
-        let mut touched = self.create(requests.create).await?;
+        let mut touched = if may_create { self.create(requests.create).await? } else { Vec::new() };
         touched.extend(self.widen(requests.widen).await?);
         touched.extend(self.alter(requests.alter).await?);
         self.show_drift(drift);
