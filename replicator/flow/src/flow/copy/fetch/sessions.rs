@@ -20,10 +20,10 @@ use crate::flow::copy::{CopyTask, Event};
 const MAX_WAIT_MS: (i32, i32) = (100, 20);
 /// The same when the broker had nothing new for a while: Kafka's default (`fetch.max.wait.ms`).
 const QUIET_WAIT_MS: i32 = 500;
-/// A broker visits every partition of a session for each request, so that wait is multiplied for sessions that are larger than this.
-const PARTITIONS_PER_QUIET_WAIT: usize = 10_000;
+/// A broker visits every partition of a session for each request, so these waits are multiplied for sessions that are larger than this.
+const PARTITIONS_PER_WAIT: usize = 10_000;
 /// The lag of a partition is unknown if its broker has not answered for 6 s.
-const MOST_QUIET_WAITS: usize = 5;
+const MOST_WAITS: usize = 5;
 
 /// The partitions of one answer that have an error code, by code.
 type Refusals = BTreeMap<i16, Vec<usize>>;
@@ -98,7 +98,7 @@ impl CopyTask {
             return false;
         }
         let of_each_broker = self.by_name.len() / self.sources.sides().count().max(1);
-        let quiet_waits = (of_each_broker / PARTITIONS_PER_QUIET_WAIT).clamp(1, MOST_QUIET_WAITS) as i32;
+        let waits = (of_each_broker / PARTITIONS_PER_WAIT).clamp(1, MOST_WAITS) as i32;
         let (broker, side) = self.sources.get(id);
         let is_extra = side.uses_first_connection;
         let Some(connection) = (if is_extra { broker.pool.take() } else { broker.connection.clone() }) else {
@@ -110,13 +110,13 @@ impl CopyTask {
             let copied = self.copied[index].as_ref();
             copied.is_some_and(|copied| copied.read_broker() == id && !copied.replicator.state().is_stopped())
         };
-        let max_wait_ms = match side.asks_for_all(is_awaited) {
-            true if side.sessions.is_quiet(now_ms) => QUIET_WAIT_MS * quiet_waits,
+        let wait_ms = match side.asks_for_all(is_awaited) {
+            true if side.sessions.is_quiet(now_ms) => QUIET_WAIT_MS,
             true => MAX_WAIT_MS.0,
             false => MAX_WAIT_MS.1,
         };
         let request = side.sessions.build(turn, now_ms);
-        let request = Fetch::of_session(request, max_wait_ms, max_bytes, |index, offset| {
+        let request = Fetch::of_session(request, wait_ms * waits, max_bytes, |index, offset| {
             self.partition_fetch_bytes(index, offset)
         });
         self.usage.session_fetches += max_bytes;
