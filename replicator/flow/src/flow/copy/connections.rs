@@ -6,16 +6,12 @@ use std::time::Duration;
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::Side;
 use strait_replicator_core::distance::FAR_MS;
-use strait_wire::message::api_versions::ApiVersionsRequest;
-use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::brokers::{Broker, Connected};
-use super::{CopyTask, Event};
+use super::{CopyTask, Event, round_trip};
 use crate::status::Subject;
 
-/// A broker is far if none of so many requests is answered quickly.
-const PROBES: usize = 2;
 const REQUEST_LIMIT: &str = "socket.request.max.bytes";
 /// A broker that does not tell its request limit within this time is used without it.
 const REQUEST_LIMIT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -34,10 +30,11 @@ impl CopyTask {
                 Side::Target => &self.context.target,
             };
             if broker.start_connecting(now_ms) {
-                let (cluster, asks_limit) = (cluster.clone(), should_ask(true));
+                let (cluster, asks_limit, partitions) =
+                    (cluster.clone(), should_ask(true), self.by_name.len());
                 self.events.push(Box::pin(async move {
                     let request_limit = if asks_limit { request_limit(&cluster, id).await } else { None };
-                    Event::Connected(side, id, open(&cluster, id, request_limit).await)
+                    Event::Connected(side, id, open(&cluster, id, request_limit, partitions).await)
                 }));
             }
             let Some(first) = &broker.connection else { continue };
@@ -164,18 +161,13 @@ async fn request_limit(cluster: &Cluster, id: i32) -> Option<usize> {
 }
 
 /// Opens the first connection to a broker, and measures its round trip.
-async fn open(cluster: &Cluster, id: i32, request_limit: Option<usize>) -> Result<Connected, ClientError> {
+async fn open(
+    cluster: &Cluster,
+    id: i32,
+    request_limit: Option<usize>,
+    partitions: usize,
+) -> Result<Connected, ClientError> {
     let connection = cluster.dedicated(id).await?;
-    // Later versions need the client's name. Some services, such as MSK Serverless, lack the earliest ones.
-    let version = connection.version_of::<ApiVersionsRequest>().map_or(0, |highest| highest.min(2));
-    let mut round_trip_ms = u64::MAX;
-    for _ in 0..PROBES {
-        let sent = Instant::now();
-        connection.call_at(&ApiVersionsRequest::default(), version).await?;
-        round_trip_ms = round_trip_ms.min(u64::try_from(sent.elapsed().as_millis()).unwrap_or(u64::MAX));
-        if round_trip_ms < FAR_MS {
-            break;
-        }
-    }
+    let round_trip_ms = round_trip::measure_ms(&connection, cluster.config(), partitions).await?;
     Ok(Connected { connection, round_trip_ms, request_limit })
 }

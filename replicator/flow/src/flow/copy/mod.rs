@@ -56,6 +56,8 @@ mod request_size;
 mod requests;
 // Refused partitions are tried again.
 mod retries;
+// How far away a broker is.
+mod round_trip;
 // Batches, markers and fillers of partitions that keep their offsets.
 mod rounds;
 // The target's abilities, copies and late records of such partitions.
