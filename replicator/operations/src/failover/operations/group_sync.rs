@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
-use strait_failover::group_round::{Commits, Reader, Round, rewind};
+use strait_failover::group_round::{Commits, Reader, Round};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
@@ -17,6 +17,7 @@ use strait_replicator_flow::flow::Direction::ToSource;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
+use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, listed, named, read_each};
@@ -241,22 +242,6 @@ impl Steps {
         Ok(())
     }
 
-    /// Rewinds the groups that had read records which the source has lost. A move back replaces only the offsets that a group also has
-    /// at the target, and any other would make it skip the records that are copied back.
-    pub(super) async fn rewind_groups_at_source(
-        &self,
-        intact_until: &Offsets,
-        findings: &mut Findings,
-    ) -> Result<(), NotDone> {
-        let alias = self.alias(Side::Source)?;
-        let (commits, active) = rewind(self.readers_at(Side::Source).await?, intact_until);
-        for group in active {
-            findings.note_gap(format!("group {group} has read records that {alias} has lost, and may skip those that take their offsets; \
-                 it has members there, so Strait could not rewind it"));
-        }
-        commit(&self.cluster(Side::Source).await?, &alias, &commits).await
-    }
-
     /// Gives the groups the newest offsets that are known, without asking the source.
     pub(super) async fn commit_known_groups(&self, findings: &mut Findings) -> Tried {
         if self.have_groups_arrived()? {
@@ -280,6 +265,10 @@ impl Steps {
         });
         let (target, alias) = (self.cluster(Side::Target).await?, self.alias(Side::Target)?);
         commit(&target, &alias, &rewinds::to_commit(self, &groups).await?).await?;
+        let rewound = timeout(KNOWN_LIMIT, lost_offsets::rewind_at_target(self, findings)).await;
+        if let Err(error) = rewound.map_err(NotDone::not_yet).flatten() {
+            findings.note(format!("Strait could not check whether the offsets of groups lie within the logs of {alias}: {error}"));
+        }
         findings.groups = groups.iter().map(known_move).collect();
         let is_left =
             |group: &&GroupStatus| matches!(group.state, GroupState::NoMapping | GroupState::Failed);
@@ -384,7 +373,7 @@ fn known_move(group: &GroupStatus) -> GroupMove {
     }
 }
 
-async fn commit(cluster: &Cluster, alias: &str, commits: &Commits) -> Result<(), NotDone> {
+pub(super) async fn commit(cluster: &Cluster, alias: &str, commits: &Commits) -> Result<(), NotDone> {
     if commits.is_empty() {
         return Ok(());
     }

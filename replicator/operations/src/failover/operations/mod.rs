@@ -51,6 +51,8 @@ mod late_batches;
 mod lease;
 // Whether closing a side has kept Strait itself out.
 mod lock_out;
+// Groups that have read records which a cluster has lost.
+mod lost_offsets;
 // One command for all of the operations.
 mod moves;
 // The offset maps of both flows.

@@ -14,6 +14,7 @@ use strait_replicator_flow::flow::reopened_record;
 use strait_wire::ids::Uuid;
 
 use super::deleted_topics::recreated_partitions;
+use super::lost_offsets;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle;
@@ -158,7 +159,7 @@ impl Steps {
                     .flat_map(|repair| repair.places())
                     .map(|(place, damage)| (place, damage.lost_from)),
             );
-            self.rewind_groups_at_source(&intact_until, findings).await?;
+            lost_offsets::rewind_at_source(self, &intact_until, findings).await?;
         }
         if has_unsent {
             let first_positions =
