@@ -35,6 +35,19 @@ impl Reader {
         });
     }
 
+    /// Whether its members may be reading a partition for which they have not committed yet. `consumed` has the topics that they
+    /// subscribe to, if that is known.
+    pub fn may_commit_first_offset(&self, consumed: Option<&BTreeSet<String>>, ends: &Offsets) -> bool {
+        let lacks_offset = |topic: &String| {
+            let mut partitions = ends.range((topic.clone(), 0)..=(topic.clone(), i32::MAX));
+            partitions.any(|(place, end)| *end > 0 && !self.offsets.contains_key(place))
+        };
+        self.has_members
+            && consumed.map_or(self.offsets.is_empty() && ends.values().any(|end| *end > 0), |topics| {
+                topics.iter().any(lacks_offset)
+            })
+    }
+
     /// The commits that take the group back to where each log is intact. Other records will take the offsets beyond that.
     fn rewinds(&self, intact_until: &Offsets) -> BTreeMap<Place, (i64, String)> {
         let beyond = self.offsets.iter().filter_map(|(place, offset)| {
@@ -263,6 +276,24 @@ mod tests {
         {
             let (commits, active) = rewind(vec![reader(offset, has_members)], &[(place(), 5)].into());
             assert_eq!((commits.get("billing").map(|offsets| offsets[&place()].0), active.len()), expected);
+        }
+    }
+
+    #[test]
+    fn members_may_commit_a_first_offset_only_where_they_have_something_to_read() {
+        let (orders, other) = (BTreeSet::from(["orders".to_owned()]), BTreeSet::from(["other".to_owned()]));
+        let new = |has_members| Reader::new("billing".to_owned(), has_members, None);
+        for (reader, consumed, second_end, expected) in [
+            (new(true), Some(&orders), 0, true),
+            (new(true), None, 0, true),
+            (new(true), Some(&other), 0, false),
+            (new(false), Some(&orders), 0, false),
+            (reader(5, true), Some(&orders), 0, false),
+            (reader(5, true), Some(&orders), 3, true),
+            (reader(5, true), None, 3, false),
+        ] {
+            let ends = Offsets::from([(place(), 9), (("orders".to_owned(), 1), second_end)]);
+            assert_eq!(reader.may_commit_first_offset(consumed, &ends), expected, "{reader:?} {consumed:?} {ends:?}");
         }
     }
 }

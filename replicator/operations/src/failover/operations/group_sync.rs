@@ -145,11 +145,12 @@ impl Steps {
         ends: &Offsets,
     ) -> Result<(), NotDone> {
         let (leg, mut unread, mut read) = (&translation.out, Vec::new(), 0_i64);
+        let timeout_ms = self.asked.options.step_timeout_ms;
         let is_behind = |reader: &Reader| reader.offsets.iter().any(|(place, at)| ends.get(place) > Some(at));
         let asked = Vec::from_iter(
             readers
                 .iter()
-                .filter(|reader| reader.has_members && is_behind(reader))
+                .filter(|reader| reader.has_members && (is_behind(reader) || self.group_progress.is_new(reader, timeout_ms)))
                 .map(|reader| reader.id.clone()),
         );
         // A group keeps its offsets in topics that it no longer reads. If those are not known, it is awaited in all of them.
@@ -161,10 +162,14 @@ impl Steps {
                 .and_then(Result::ok)
                 .unwrap_or_default(),
         };
+        let mut starting = Vec::new();
         for reader in readers
             .iter()
             .filter(|reader| reader.left_behind.is_none() && self.group_progress.is_reading(reader))
         {
+            if reader.may_commit_first_offset(consumed.get(&reader.id), ends) && self.group_progress.is_new(reader, timeout_ms) {
+                starting.push(reader.id.clone());
+            }
             for (place, offset) in &reader.offsets {
                 if consumed.get(&reader.id).is_some_and(|topics| !topics.contains(&place.0)) {
                     continue;
@@ -186,15 +191,12 @@ impl Steps {
             Ok(has_records.then(|| ((format!("{group}: {}", place.0), place.1), left)))
         });
         let behind = Offsets::from_iter(behind.await?.into_iter().flatten());
-        match behind.is_empty() {
-            true => Ok(()),
-            false => Err(NotDone::not_yet(format!(
-                "consumer groups are still reading at {}: {}",
-                leg.flow.source,
-                named(&behind)
-            ))
-            .at(read)),
-        }
+        let reading = match (behind.is_empty(), starting.is_empty()) {
+            (true, true) => return Ok(()),
+            (true, false) => listed(&starting),
+            (false, _) => named(&behind),
+        };
+        Err(NotDone::not_yet(format!("consumer groups are still reading at {}: {reading}", leg.flow.source)).at(read))
     }
 
     /// Moves the offsets that groups have committed at the side that they left since they were moved. Clients already work at the other
