@@ -219,7 +219,7 @@ impl Control {
     }
 
     /// Adds a topic to a flow or removes it. A misspelled name would change nothing, so the source must have the topic, unless
-    /// `topics` names it.
+    /// `topics` or `topics_exclude` names it.
     pub async fn select_topic(
         &self,
         id: &str,
@@ -228,7 +228,7 @@ impl Control {
         how: &How,
     ) -> Result<Change, ControlError> {
         let flow = self.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
-        if !flow.topics.iter().any(|pattern| pattern.replace(r"\.", ".") == topic) {
+        if !flow.topics.iter().chain(&flow.topics_exclude).any(|pattern| pattern.replace(r"\.", ".") == topic) {
             let source = self.source(&self.configuration(), id, &flow.source).await?;
             existing_partitions(&source, &topic, None).await?;
         }
