@@ -344,9 +344,10 @@ async fn abort_open_transactions(admin: &Cluster, place: TopicPartition) -> Resu
 }
 
 async fn remove_offsets_from_tables(stage: &mut Stage, id: &str) {
-    let Some(flow) = Pair::parse(id).and_then(|pair| stage.facts().setup.flow(pair).copied()) else { return };
-    let keys = Flow { offsets: Offsets::Translated, ..flow }.keys();
-    let tables = keys.get("topic_settings").cloned().unwrap_or_else(|| json!([]));
+    // The tables of a derived flow have nothing else.
+    let flow = Pair::parse(id).and_then(|pair| stage.facts().setup.flow(pair).copied());
+    let keys = flow.map(|flow| Flow { offsets: Offsets::Translated, ..flow }.keys());
+    let tables = keys.and_then(|keys| keys.get("topic_settings").cloned()).unwrap_or_else(|| json!([]));
     stage.tell(format_args!("$ strait flow update {id} 'topic_settings={tables}'"));
     drop(stage.call(Method::PATCH, &format!("flows/{id}"), json!({ "topic_settings": tables })).await);
 }
