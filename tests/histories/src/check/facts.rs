@@ -9,7 +9,7 @@ use strait_client::Acl;
 
 use super::answers::Protection;
 use super::schemas::SchemaFacts;
-use super::{ActiveSide, Circumstance, FlowStatus, PartitionStatus, Readiness};
+use super::{ActiveSide, Circumstance, Failure, FlowStatus, PartitionStatus, Readiness};
 use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
 
 /// After this long without a disturbance, Strait has synced every earlier offset and ACL. Its longest interval is 10 s.
@@ -157,7 +157,8 @@ pub(crate) struct Reader {
     pub(crate) read: BTreeSet<RecordId>,
     /// When and where it last committed. `None` if the offsets may have expired, or were lost in a failover.
     pub(crate) committed: Option<(Duration, Site)>,
-    pub(crate) first_committed_at: Option<SystemTime>,
+    /// When a cluster could first tell that the group reads the topic: at its first join, or else at its first commit.
+    pub(crate) known_since: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
     /// The records that existed when a report said that the group was not moved.
@@ -257,6 +258,9 @@ pub(crate) struct Facts {
     pub(crate) named: BTreeSet<Named>,
     /// The offsets of which a report has said that groups continue after them. They must still be copied.
     pub(crate) passed_by_groups: BTreeSet<Named>,
+    /// The groups that a running move has sent on before their offsets, each with its `known_since`. The report decides whether
+    /// the move could know of them.
+    pub(crate) early_starts: Vec<(Option<SystemTime>, Failure)>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
@@ -332,6 +336,7 @@ impl Facts {
             status: Status::default(),
             named: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
+            early_starts: Vec::new(),
             notes: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
@@ -454,9 +459,15 @@ impl Facts {
     pub(crate) fn forget_unseen_offsets(&mut self, last_look: SystemTime) {
         for ((_, topic), reader) in self.readers.iter_mut().filter(|((group, _), _)| *group == Group::Archive)
         {
-            let is_unseen = reader.first_committed_at > Some(last_look);
+            let is_unseen = reader.known_since > Some(last_look);
             reader.committed.take_if(|(_, site)| is_unseen && *site != self.topics[topic].consumers_at);
         }
+    }
+
+    /// No move can bring a group that appears at the old side after it has last read the groups there, and that starts at the new one
+    /// at once.
+    pub(crate) fn excuse_unknown_groups(&mut self, last_read: SystemTime) {
+        self.early_starts.retain(|(known_since, _)| *known_since <= Some(last_read));
     }
 
     /// Notes what the producer was told about a record, and about its transaction if it has one.

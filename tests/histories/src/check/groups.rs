@@ -88,7 +88,8 @@ pub(crate) fn check_start_of_read(
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let lost =
         facts.readers.keys().find_map(|&(group, topic)| check_start_of_read(facts, group, topic, false));
-    lost.into_iter().chain(skipped(facts)).collect()
+    let early = facts.early_starts.first().map(|(_, failure)| failure.clone());
+    lost.into_iter().chain(early).chain(skipped(facts)).collect()
 }
 
 fn skipped(facts: &Facts) -> Option<Failure> {

@@ -397,3 +397,14 @@ fn a_flow_runs_at_the_site_of_its_target_if_a_worker_is_there() {
         assert_eq!(symptoms(&facts).contains(&Symptom::WrongSite), is_wrong, "{sites:?}, {state}");
     }
 }
+
+#[test]
+fn an_early_start_is_excused_only_for_a_group_that_the_move_could_not_know() {
+    let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+    for (known_since, last_read, is_excused) in [(9, None, false), (9, Some(10), false), (11, Some(10), true)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.early_starts.push((Some(at(known_since)), Failure::new(Symptom::GroupSentEarly, "")));
+        last_read.into_iter().for_each(|seconds| facts.excuse_unknown_groups(at(seconds)));
+        assert_eq!(symptoms(&facts), Vec::from_iter((!is_excused).then_some(Symptom::GroupSentEarly)));
+    }
+}

@@ -156,7 +156,13 @@ impl Applications {
             stage.tell_result("(not possible now)");
             return Ok(());
         }
-        stage.fail(failure)?;
+        match failure {
+            Some(failure) if is_planned_move_running => {
+                let facts = &mut *stage.facts();
+                facts.early_starts.push((facts.readers[&(group, topic)].known_since, failure));
+            }
+            failure => stage.fail(failure)?,
+        }
         let (client, facts) = (stage.world.client(site, "admin"), Rc::clone(&stage.shared_facts));
         let reading =
             Reading { group, topic, site, partitions, count, stays, client, facts, began: stage.began };

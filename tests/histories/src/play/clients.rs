@@ -164,6 +164,10 @@ impl Reading {
             }
             Group::Search | Group::Archive => consumer.assign(&self.partitions)?,
         }
+        if self.group != Group::Archive {
+            let readers = &mut self.facts.borrow_mut().readers;
+            readers.entry((self.group, self.topic)).or_default().known_since.get_or_insert_with(SystemTime::now);
+        }
         let member = match self.group {
             Group::Search => Some(Member::join(&consumer, self.group).await?),
             Group::Billing | Group::Archive => None,
@@ -191,7 +195,7 @@ impl Reading {
             let readers = &mut self.facts.borrow_mut().readers;
             let reader = readers.entry((self.group, self.topic)).or_default();
             reader.committed = Some((self.began.elapsed(), self.site));
-            reader.first_committed_at.get_or_insert_with(SystemTime::now);
+            reader.known_since.get_or_insert_with(SystemTime::now);
         }
         sleep(self.stays).await;
         if let Some(member) = member {

@@ -201,6 +201,9 @@ impl Observer {
         if let Some(last_look) = report.operation.last_look_at_groups() {
             facts.forget_unseen_offsets(last_look);
         }
+        if let Some(last_read) = report.operation.last_read_before_switch() {
+            facts.excuse_unknown_groups(last_read);
+        }
         // A damaged cluster may hold an outdated offset of a group that the report names as not moved.
         let is_damaged = facts.has(Circumstance::Damage);
         for ((group, topic), reader) in &mut facts.readers {
