@@ -47,13 +47,15 @@ pub struct Membership {
     protocol: String,
     member_id: String,
     generation: i32,
+    /// A join was cancelled, so the group may have this member under an id that it has not told yet.
+    is_joining: bool,
 }
 
 impl Membership {
     pub fn new(cluster: Cluster, config: MembershipConfig) -> Self {
         let key = CoordinatorKey::Group(config.group.clone());
         let (coordinator, protocol) = (Coordinator::new(cluster, key), config.protocol.clone());
-        Self { config, coordinator, protocol, member_id: String::new(), generation: -1 }
+        Self { config, coordinator, protocol, member_id: String::new(), generation: -1, is_joining: false }
     }
 
     /// Joins with this metadata, and waits for the other members.
@@ -85,8 +87,10 @@ impl Membership {
             ErrorCode::MEMBER_ID_REQUIRED => Ok(()),
             _ => check_code(response.error_code, None),
         };
-        let mut joined =
-            self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await?;
+        self.is_joining = true;
+        let joined = self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await;
+        self.is_joining = false;
+        let mut joined = joined?;
         if ErrorCode(joined.error_code) == ErrorCode::MEMBER_ID_REQUIRED {
             request.member_id = joined.member_id;
             joined =
@@ -146,7 +150,8 @@ impl Membership {
 
     /// Leaves the group, which rebalances at once instead of after the session timeout.
     pub async fn leave(&mut self, reason: &str) -> Result<(), ClientError> {
-        if self.member_id.is_empty() {
+        // Without a member id, Kafka removes the member that has the instance id.
+        if !std::mem::take(&mut self.is_joining) && self.member_id.is_empty() {
             return Ok(());
         }
         let identity = MemberIdentity {
@@ -161,6 +166,6 @@ impl Membership {
             let of_member = response.members.first().map_or(0, |member| member.error_code);
             check_code(if response.error_code == 0 { of_member } else { response.error_code }, None)
         };
-        self.coordinator.call_unless_replaced(&request, LeaveGroupRequest::MAX_VERSION, &code).await.map(drop)
+        self.coordinator.call_apart(&request, LeaveGroupRequest::MAX_VERSION, code).await.map(drop)
     }
 }

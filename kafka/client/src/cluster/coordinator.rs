@@ -150,6 +150,17 @@ impl Coordinator {
         retry(self.timeout(), move || self.call_once(request, highest, check)).await
     }
 
+    /// The same on a new connection. A broker answers each connection's requests in order, so a JoinGroup that nobody waits for any
+    /// longer would hold this call up.
+    pub(crate) async fn call_apart<R: Call>(
+        &self,
+        request: &R,
+        highest: i16,
+        check: impl Fn(&R::Response) -> Result<(), BrokerError>,
+    ) -> Result<R::Response, ClientError> {
+        Self::new(Cluster::connect(self.cluster.config().clone()).await?, self.key.clone()).call(request, highest, check).await
+    }
+
     /// Of a call with all its retries.
     pub(crate) fn timeout(&self) -> std::time::Duration {
         self.cluster.config().operation_timeout
