@@ -33,12 +33,11 @@ use tracing::{debug, error, info, warn};
 use crate::running_shards::RunningShards;
 pub use registry::{WorkerHandle, WorkerRegistry};
 
-/// Kafka's shortest by default (`group.min.session.timeout.ms`).
+/// Kafka's shortest by default (`group.min.session.timeout.ms`). It doubles for as long as the coordinator refuses it.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
+const LONGEST_SESSION_TIMEOUT: Duration = SESSION_TIMEOUT.saturating_mul(64);
 /// Members answer a round at their next heartbeat: shares continue meanwhile.
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(6);
-/// A dead member is removed within this time, even if a rebalance has renewed its session.
-const DEAD_MEMBER_LIMIT: Duration = SESSION_TIMEOUT.saturating_mul(2).saturating_add(REBALANCE_TIMEOUT);
 /// Between two questions whether the group still has that member.
 const LISTING_INTERVAL: Duration = Duration::from_secs(1);
 /// Between looks at shares that ended or are to start.
@@ -101,6 +100,7 @@ pub async fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> E
         shares: RunningShards::new(BTreeMap::new(), parts.status.clone()),
         following: parts.parts.clone(),
         membership: None,
+        session_timeout: SESSION_TIMEOUT,
         is_draining,
         told: Member::default(),
         loads: LoadWatch::default(),
@@ -124,6 +124,7 @@ struct Worker<'a> {
     shares: RunningShards,
     following: watch::Receiver<Arc<BTreeMap<Shard, ShardContext>>>,
     membership: Option<Membership>,
+    session_timeout: Duration,
     /// The worker was asked to give up its shares.
     is_draining: watch::Receiver<bool>,
     /// What the group knows of this worker.
@@ -164,6 +165,14 @@ impl Worker<'_> {
                             the group, so this worker has stopped; give each worker its own instance_id");
                         return;
                     }
+                    ErrorCode::INVALID_SESSION_TIMEOUT if self.session_timeout < LONGEST_SESSION_TIMEOUT => {
+                        (self.session_timeout, self.membership) = (self.session_timeout * 2, None);
+                        warn!(
+                            group = %self.parts.group, session_timeout = ?self.session_timeout,
+                            "the target's group.min.session.timeout.ms requires a longer session timeout, so replacing a dead worker takes longer"
+                        );
+                        "the coordinator refused the worker's session timeout"
+                    }
                     ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {
                         self.drop_shares(&error);
                         "the worker was fenced"
@@ -182,7 +191,8 @@ impl Worker<'_> {
     /// earlier member id, and that member's session expires.
     async fn has_duplicate(&mut self) -> bool {
         let mut listed_for = Duration::ZERO;
-        while listed_for < DEAD_MEMBER_LIMIT {
+        // A dead member is removed within this time, even if a rebalance has renewed its session.
+        while listed_for < self.session_timeout * 2 + REBALANCE_TIMEOUT {
             self.shares.reap();
             self.show();
             match self.parts.is_listed().await {
@@ -224,8 +234,14 @@ impl Worker<'_> {
     }
 
     fn say(&mut self, error: &GroupError) {
+        let cause = match error.code() {
+            ErrorCode::UNKNOWN_SERVER_ERROR => {
+                "the coordinator failed to store the worker group's assignment, which may exceed max.message.bytes of __consumer_offsets"
+            }
+            _ => "failed to reach the worker group's coordinator",
+        };
         if let Some(error) = self.last_failure.news(error) {
-            warn!(group = %self.parts.group, error, "failed to reach the worker group's coordinator, retrying");
+            warn!(group = %self.parts.group, error, "{cause}, retrying");
         }
     }
 
@@ -239,7 +255,7 @@ impl Worker<'_> {
             Some(membership) => membership,
             None => {
                 let cluster = Cluster::connect(self.parts.target.client_config()).await?;
-                self.membership.insert(Membership::new(cluster, self.parts.membership()))
+                self.membership.insert(Membership::new(cluster, self.parts.membership(self.session_timeout)))
             }
         };
         let round = membership.join_offering(offered.into(), reason).await?;
@@ -382,13 +398,13 @@ impl WorkerContext {
         }
     }
 
-    fn membership(&self) -> MembershipConfig {
+    fn membership(&self, session_timeout: Duration) -> MembershipConfig {
         MembershipConfig {
             group: self.group.clone(),
             instance: self.instance.clone(),
             protocol_type: PROTOCOL_TYPE.to_owned(),
             protocol: Protocol::Sticky.name().to_owned(),
-            session_timeout: SESSION_TIMEOUT,
+            session_timeout,
             rebalance_timeout: REBALANCE_TIMEOUT,
         }
     }
