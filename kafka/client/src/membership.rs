@@ -88,7 +88,8 @@ impl Membership {
             _ => check_code(response.error_code, None),
         };
         self.is_joining = true;
-        let joined = self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await;
+        let joined =
+            self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await;
         self.is_joining = false;
         let mut joined = joined?;
         if ErrorCode(joined.error_code) == ErrorCode::MEMBER_ID_REQUIRED {

@@ -293,7 +293,11 @@ mod tests {
             (reader(5, true), None, 3, false),
         ] {
             let ends = Offsets::from([(place(), 9), (("orders".to_owned(), 1), second_end)]);
-            assert_eq!(reader.may_commit_first_offset(consumed, &ends), expected, "{reader:?} {consumed:?} {ends:?}");
+            assert_eq!(
+                reader.may_commit_first_offset(consumed, &ends),
+                expected,
+                "{reader:?} {consumed:?} {ends:?}"
+            );
         }
     }
 }

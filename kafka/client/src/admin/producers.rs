@@ -53,7 +53,8 @@ impl Cluster {
         partitions: &[TopicPartition],
     ) -> Result<PartitionResults<Vec<ActiveProducer>>, ClientError> {
         let partitions = partitions.iter().map(|partition| (partition.clone(), ())).collect();
-        self.call_leaders(partitions, producers_request, |response| read_producers(response, active_producer)).await
+        self.call_leaders(partitions, producers_request, |response| read_producers(response, active_producer))
+            .await
     }
 
     /// The same, and for each producer whether its last write there is a transaction marker. A marker sets `last_timestamp` too,
@@ -67,7 +68,8 @@ impl Cluster {
             let has_marker = state.coordinator_epoch >= 0 && state.current_txn_start_offset < 0;
             (active_producer(state), has_marker || state.last_sequence < 0)
         };
-        self.call_leaders(partitions, producers_request, |response| read_producers(response, with_marker)).await
+        self.call_leaders(partitions, producers_request, |response| read_producers(response, with_marker))
+            .await
     }
 }
 
@@ -79,7 +81,10 @@ fn producers_request(partitions: &ByTopic<()>) -> DescribeProducersRequest {
     DescribeProducersRequest { topics: topics.collect() }
 }
 
-fn read_producers<T>(response: DescribeProducersResponse, read: fn(&ProducerState) -> T) -> PartitionResults<Vec<T>> {
+fn read_producers<T>(
+    response: DescribeProducersResponse,
+    read: fn(&ProducerState) -> T,
+) -> PartitionResults<Vec<T>> {
     let topics = response.topics.into_iter();
     let results = topics.flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {

@@ -158,7 +158,9 @@ impl Coordinator {
         highest: i16,
         check: impl Fn(&R::Response) -> Result<(), BrokerError>,
     ) -> Result<R::Response, ClientError> {
-        Self::new(Cluster::connect(self.cluster.config().clone()).await?, self.key.clone()).call(request, highest, check).await
+        Self::new(Cluster::connect(self.cluster.config().clone()).await?, self.key.clone())
+            .call(request, highest, check)
+            .await
     }
 
     /// Of a call with all its retries.

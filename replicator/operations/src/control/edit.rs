@@ -228,7 +228,8 @@ impl Control {
         how: &How,
     ) -> Result<Change, ControlError> {
         let flow = self.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
-        if !flow.topics.iter().chain(&flow.topics_exclude).any(|pattern| pattern.replace(r"\.", ".") == topic) {
+        if !flow.topics.iter().chain(&flow.topics_exclude).any(|pattern| pattern.replace(r"\.", ".") == topic)
+        {
             let source = self.source(&self.configuration(), id, &flow.source).await?;
             existing_partitions(&source, &topic, None).await?;
         }

@@ -137,7 +137,8 @@ impl ReportedOperation {
     /// The earliest time at which a planned move can have read the groups for the last time before it sent consumers on.
     pub(crate) fn last_read_before_switch(&self) -> Option<SystemTime> {
         const LONGEST_ATTEMPT_MS: u64 = 1_000;
-        let sync = self.steps.iter().find(|one| ["sync_groups", "sync_groups_back"].contains(&one.step.as_str()))?;
+        let sync =
+            self.steps.iter().find(|one| ["sync_groups", "sync_groups_back"].contains(&one.step.as_str()))?;
         let at_ms = sync.started_at_ms.max(sync.ended_at_ms?.saturating_sub(LONGEST_ATTEMPT_MS));
         Some(SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms))
     }

@@ -401,7 +401,8 @@ fn a_flow_runs_at_the_site_of_its_target_if_a_worker_is_there() {
 #[test]
 fn an_early_start_is_excused_only_for_a_group_that_the_move_could_not_know() {
     let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
-    for (known_since, last_read, is_excused) in [(9, None, false), (9, Some(10), false), (11, Some(10), true)] {
+    for (known_since, last_read, is_excused) in [(9, None, false), (9, Some(10), false), (11, Some(10), true)]
+    {
         let mut facts = healthy(Topic::Orders);
         facts.early_starts.push((Some(at(known_since)), Failure::new(Symptom::GroupSentEarly, "")));
         last_read.into_iter().for_each(|seconds| facts.excuse_unknown_groups(at(seconds)));

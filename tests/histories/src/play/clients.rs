@@ -166,7 +166,11 @@ impl Reading {
         }
         if self.group != Group::Archive {
             let readers = &mut self.facts.borrow_mut().readers;
-            readers.entry((self.group, self.topic)).or_default().known_since.get_or_insert_with(SystemTime::now);
+            readers
+                .entry((self.group, self.topic))
+                .or_default()
+                .known_since
+                .get_or_insert_with(SystemTime::now);
         }
         let member = match self.group {
             Group::Search => Some(Member::join(&consumer, self.group).await?),

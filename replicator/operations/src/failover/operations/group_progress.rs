@@ -27,7 +27,11 @@ impl GroupProgress {
     pub(super) fn is_reading(&self, reader: &Reader) -> bool {
         let sum = reader.offsets.values().copied().fold(0, i64::wrapping_add);
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let seen = known.entry(reader.id.clone()).or_insert(Seen { first_at: Instant::now(), sum, changed_at: None });
+        let seen = known.entry(reader.id.clone()).or_insert(Seen {
+            first_at: Instant::now(),
+            sum,
+            changed_at: None,
+        });
         if seen.sum != sum {
             (seen.sum, seen.changed_at) = (sum, Some(Instant::now()));
         }

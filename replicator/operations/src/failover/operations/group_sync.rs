@@ -150,7 +150,10 @@ impl Steps {
         let asked = Vec::from_iter(
             readers
                 .iter()
-                .filter(|reader| reader.has_members && (is_behind(reader) || self.group_progress.is_new(reader, timeout_ms)))
+                .filter(|reader| {
+                    reader.has_members
+                        && (is_behind(reader) || self.group_progress.is_new(reader, timeout_ms))
+                })
                 .map(|reader| reader.id.clone()),
         );
         // A group keeps its offsets in topics that it no longer reads. If those are not known, it is awaited in all of them.
@@ -167,7 +170,9 @@ impl Steps {
             .iter()
             .filter(|reader| reader.left_behind.is_none() && self.group_progress.is_reading(reader))
         {
-            if reader.may_commit_first_offset(consumed.get(&reader.id), ends) && self.group_progress.is_new(reader, timeout_ms) {
+            if reader.may_commit_first_offset(consumed.get(&reader.id), ends)
+                && self.group_progress.is_new(reader, timeout_ms)
+            {
                 starting.push(reader.id.clone());
             }
             for (place, offset) in &reader.offsets {
@@ -196,7 +201,8 @@ impl Steps {
             (true, false) => listed(&starting),
             (false, _) => named(&behind),
         };
-        Err(NotDone::not_yet(format!("consumer groups are still reading at {}: {reading}", leg.flow.source)).at(read))
+        Err(NotDone::not_yet(format!("consumer groups are still reading at {}: {reading}", leg.flow.source))
+            .at(read))
     }
 
     /// Moves the offsets that groups have committed at the side that they left since they were moved. Clients already work at the other
@@ -269,7 +275,9 @@ impl Steps {
         commit(&target, &alias, &rewinds::to_commit(self, &groups).await?).await?;
         let rewound = timeout(KNOWN_LIMIT, lost_offsets::rewind_at_target(self, findings)).await;
         if let Err(error) = rewound.map_err(NotDone::not_yet).flatten() {
-            findings.note(format!("Strait could not check whether the offsets of groups lie within the logs of {alias}: {error}"));
+            findings.note(format!(
+                "Strait could not check whether the offsets of groups lie within the logs of {alias}: {error}"
+            ));
         }
         findings.groups = groups.iter().map(known_move).collect();
         let is_left =

@@ -44,10 +44,12 @@ pub(super) async fn rewind_at_source(
 pub(super) async fn rewind_at_target(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
     let (flow, target) = (steps.flow()?, steps.cluster(Side::Target).await?);
     let readers = steps.readers_at(Side::Target).await?;
-    let mut topics =
-        BTreeSet::from_iter(readers.iter().flat_map(|reader| reader.offsets.keys()).map(|(topic, _)| topic.clone()));
+    let mut topics = BTreeSet::from_iter(
+        readers.iter().flat_map(|reader| reader.offsets.keys()).map(|(topic, _)| topic.clone()),
+    );
     if flow.may_keep_offsets() {
-        for (_, remote) in steps.copied_by(&flow).await?.iter().filter(|(topic, _)| flow.keeps_offsets(topic)) {
+        for (_, remote) in steps.copied_by(&flow).await?.iter().filter(|(topic, _)| flow.keeps_offsets(topic))
+        {
             topics.remove(remote);
         }
     }

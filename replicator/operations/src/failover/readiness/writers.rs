@@ -68,7 +68,8 @@ impl Writers {
             return Ok(Vec::new());
         }
         // Flows publish a producer id before they use it, so who is seen here is known afterwards.
-        let described = cluster.describe_producers_and_markers(&places).await.map_err(|error| error.to_string())?;
+        let described =
+            cluster.describe_producers_and_markers(&places).await.map_err(|error| error.to_string())?;
         let ends =
             cluster.list_offsets(&places, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await;
         self.learn_own(&cluster).await?;
@@ -103,8 +104,10 @@ impl Writers {
                 Err(_) => continue,
             };
             let own = producers.iter().filter(|(producer, _)| self.own.contains(&producer.producer_id));
- match (own.filter_map(|(producer, _)| producer.transaction_start_offset).min(), self.open.get(&place))
-            {
+            match (
+                own.filter_map(|(producer, _)| producer.transaction_start_offset).min(),
+                self.open.get(&place),
+            ) {
                 (None, _) => drop(self.open.remove(&place)),
                 (Some(offset), Some((known, _))) if offset == *known => {}
                 (Some(offset), _) => drop(self.open.insert(place.clone(), (offset, unix_ms()))),
@@ -114,7 +117,7 @@ impl Writers {
             let is_ours =
                 |producer_id| self.own.contains(&producer_id) || Identity::is_of_markers(producer_id);
             for (producer, _) in producers.iter().filter(|(producer, ends_with_marker)| {
-!(is_ours(producer.producer_id) || *ends_with_marker && self.is_watched)
+                !(is_ours(producer.producer_id) || *ends_with_marker && self.is_watched)
             }) {
                 let at_ms = if producer.last_timestamp < 0 { unix_ms() } else { producer.last_timestamp };
                 known.insert(producer.producer_id, writer(&place, Some(producer.producer_id), at_ms));
