@@ -57,18 +57,24 @@ pub(super) struct Lease {
 }
 
 impl Lease {
-    /// Says that this daemon carries the operation out from now on.
-    pub(super) async fn claim(context: FailoverContext, operation: &Operation) -> Result<Self, ControlError> {
+    /// Says that this daemon carries the operation out from now on. `None` if another one has claimed or renewed the lease since
+    /// this daemon last read it, which may be long ago if its process was paused.
+    pub(super) async fn claim(
+        context: FailoverContext,
+        operation: &Operation,
+    ) -> Result<Option<Self>, ControlError> {
         let flow = operation.flow.clone();
+        let seen = context.control.intact_document(&flow, RUNNER);
+        context.control.read_documents(&flow).await?;
+        if context.control.intact_document(&flow, RUNNER) != seen {
+            return Ok(None);
+        }
         // The count continues, because another daemon would take a record that it has seen long ago for an abandoned one.
-        let renewals = context
-            .control
-            .intact_document(&flow, RUNNER)
-            .map_or(0, |before| before.renewals.wrapping_add(1));
+        let renewals = seen.map_or(0, |before| before.renewals.wrapping_add(1));
         let record =
             RunnerRecord { instance: context.instance.clone(), operation: operation.id.clone(), renewals };
         context.control.write_document(&flow, RUNNER, &record).await?;
-        Ok(Self { context, flow, record })
+        Ok(Some(Self { context, flow, record }))
     }
 
     /// Whether the operation is this daemon's, as far as the target can be asked.

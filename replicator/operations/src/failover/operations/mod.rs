@@ -324,7 +324,7 @@ impl FailoverOperations {
                     warn!(flow = id, %error, "a failover replaced an earlier operation, but Strait failed to mark the earlier operation as aborted");
                 }
             }
-            None => Runner::new(self.clone(), operation).run().await,
+            None => Runner::run(self, operation).await,
         }
         // An operation that cannot be stored is not tried again at once.
         tokio::time::sleep(INTERVAL / 5).await;

@@ -16,7 +16,7 @@ use super::lease::Lease;
 use super::outcome::{Done, NotDone, Tried};
 use super::request::ABORT;
 use super::steps::Steps;
-use super::{FailoverOperations, findings};
+use super::{FailoverOperations, findings, is_under_way};
 use crate::control::{ControlError, OPERATION};
 use crate::failover::FailoverContext;
 use crate::failover::hooks::{self, HookEvent};
@@ -59,7 +59,7 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    pub(super) fn new(operations: FailoverOperations, operation: Operation) -> Self {
+    fn new(operations: FailoverOperations, operation: Operation) -> Self {
         let context = operations.context.clone();
         let (steps, findings) =
             (Steps::new(context.clone(), &operation), findings::kept(&context, &operation));
@@ -67,29 +67,36 @@ impl Runner {
     }
 
     /// Carries the operation out to its end, or until another daemon or a failover takes its place.
-    pub(super) async fn run(mut self) {
-        let (operations, asked) = (self.operations.clone(), self.operation.clone());
+    pub(super) async fn run(operations: &FailoverOperations, asked: Operation) {
         let (flow, id) = (&asked.flow, &asked.id);
-        let lease = match Lease::claim(self.context.clone(), &asked).await {
-            Ok(lease) => lease,
+        let lease = match Lease::claim(operations.context.clone(), &asked).await {
+            Ok(Some(lease)) => lease,
+            Ok(None) => return,
             Err(error) => {
                 return warn!(flow, operation = id, %error, "failed to take ownership of a failover operation, so this daemon cannot continue it yet");
             }
         };
+        // The previous runner may have advanced, aborted or ended the operation right up to the claim.
+        let Some(operation) =
+            operations.stored(flow).filter(|stored| stored.id == *id && is_under_way(stored))
+        else {
+            return;
+        };
+        let mut runner = Self::new(operations.clone(), operation);
         let superseded = async {
             while !operations.is_superseded(&asked) {
                 sleep(RETRY_INTERVAL).await;
             }
         };
         let ended = tokio::select! {
-            ended = self.carry_out(&lease) => ended,
+            ended = runner.carry_out(&lease) => ended,
             () = lease.keep() => Err(Stopped::TakenOver),
             () = superseded => Err(Stopped::Superseded),
         };
         match ended {
             Ok(()) => {
-                let (state, kind) = (self.operation.state.as_str(), asked.kind.as_str());
-                let gaps = self.findings.gaps.join("; ");
+                let (state, kind) = (runner.operation.state.as_str(), asked.kind.as_str());
+                let gaps = runner.findings.gaps.join("; ");
                 info!(flow, operation = id, kind, state, gaps, "the failover operation has ended");
             }
             Err(error) => {
@@ -284,7 +291,9 @@ impl Runner {
         if operation.state.has_ended() {
             findings::report(context, operation, self.findings.clone()).await?;
         }
-        Ok(context.control.write_document(&operation.flow, OPERATION, operation).await?)
+        context.control.write_document(&operation.flow, OPERATION, operation).await?;
+        // Every write is followed by a read. So a daemon that takes over meanwhile either sees this write, or is seen here.
+        if lease.is_held() || operation.state.has_ended() { Ok(()) } else { Err(Stopped::TakenOver) }
     }
 }
 
