@@ -171,6 +171,14 @@ impl FailoverOperations {
                 "estimate of what {} has accepted and Strait has not yet copied: {loss}",
                 known.source
             ));
+            if let Some(topic) =
+                surroundings.circling_topic(&known, copied.iter().filter(|(topic, _)| moves(topic)))
+            {
+                warnings.push(format!(
+                    "{topic} is copied around a ring, so Strait cannot tell at which cluster its producers work; if they work at \
+                     neither {} nor {}, this operation opens a second cluster for that topic", known.source, known.target
+                ));
+            }
             if !self.context.is_away(&known.source) && !asked.is_move {
                 warnings.push(format!(
                     "{} still answers, so a planned move with `strait move {flow} --to {}` would lose nothing", known.source, known.target
