@@ -132,6 +132,17 @@ fn workers_share_a_flow() {
     println!("{sent} records the same");
 }
 
+#[test]
+fn a_worker_joins_a_group_that_requires_a_longer_session_timeout() -> anyhow::Result<()> {
+    let (world, east) = (World::enter(), Kafka::start(OURS)?);
+    let west = Kafka::start_with(kafka::target(), &["group.min.session.timeout.ms=20000"])?;
+    topic::create(&east, TOPIC, 2, &[])?;
+    let mut workers = start_at_sites(&world, (&east, &west), &["west"])?;
+    workers[0].wait_log("group.min.session.timeout.ms requires a longer session timeout", SOON)?;
+    workers[0].wait_answer(&format!("/v1/flows/{FLOW}"), |flow| flow["state"] == "running")?;
+    Ok(())
+}
+
 /// A broker of ours, unless the variable names another.
 fn start(variable: &str, chosen: fn() -> Release) -> Kafka {
     let release = if env::var_os(variable).is_some() { chosen() } else { OURS };
