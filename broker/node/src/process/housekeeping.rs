@@ -164,6 +164,7 @@ fn cut_in_pauses(node: &Node) {
 }
 
 fn release_idle(node: &Node) {
+    node.fetch_sessions.close_unused(std::time::Instant::now());
     each_partition(node, "release of idle resources", |partition| {
         partition.release_idle();
         Ok(())

@@ -7,7 +7,6 @@ mod targets;
 // Consumer or follower.
 mod reader;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_core::quota::QuotaKind;
@@ -18,11 +17,10 @@ use crate::api::response::HandlerResponse;
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
 use crate::state::memory::ResponseShare;
-use crate::state::partition::Waiter;
 
-use partition::{Budget, FetchedPartition};
+use partition::Budget;
 use reader::Reader;
-use targets::Fetch;
+use targets::{Fetch, Fetched};
 
 /// The longest wait of a Fetch, whatever the client requests.
 const LONGEST_WAIT: Duration = Duration::from_secs(60 * 60);
@@ -36,12 +34,12 @@ pub(crate) async fn handle(
         context.exempt_from_quotas();
     }
     let limits = Limits::of(context, &request);
-    let fetch = match targets::fetch(context, reader, request) {
+    let mut fetch = match targets::fetch(context, reader, request) {
         Ok(fetch) => fetch,
         Err(error) => return FetchResponse { error_code: error.0, ..Default::default() }.into(),
     };
-    let (fetched, share) = wait(context, &fetch, &limits).await;
-    let bytes = fetched.iter().map(FetchedPartition::size).sum();
+    let (fetched, share) = wait(context, &mut fetch, &limits).await;
+    let bytes = fetched.iter().map(|(_, read)| read.size()).sum();
     match throttle_ms(context, bytes) {
         0 => {
             let is_consumer = fetch.reader.follower.is_none();
@@ -85,23 +83,19 @@ impl Limits {
     }
 }
 
-async fn wait(
-    context: &RequestContext,
-    fetch: &Fetch,
-    limits: &Limits,
-) -> (Vec<FetchedPartition>, ResponseShare) {
+async fn wait(context: &RequestContext, fetch: &mut Fetch, limits: &Limits) -> (Fetched, ResponseShare) {
     let first = Read::of(context, fetch, limits);
     if first.is_enough {
         return (first.fetched, first.share);
     }
     // Memory is not held while waiting.
     drop(first);
-    let waiter = Arc::new(Waiter::default());
     // Before the next read, so that nothing that comes after it is missed.
-    let _waiting: Vec<_> = fetch.partitions().map(|partition| partition.wait(&waiter)).collect();
+    let (waiter, _waiting) = fetch.watch();
     loop {
         let Read { fetched, share, is_enough } = Read::of(context, fetch, limits);
-        if is_enough {
+        // A change that has already come would win against the deadline below.
+        if is_enough || Instant::now() >= limits.deadline {
             return (fetched, share);
         }
         let is_over = tokio::select! {
@@ -116,25 +110,22 @@ async fn wait(
 
 /// What all partitions gave at one moment.
 struct Read {
-    fetched: Vec<FetchedPartition>,
+    fetched: Fetched,
     share: ResponseShare,
     /// The response need not wait for more.
     is_enough: bool,
 }
 
 impl Read {
-    fn of(context: &RequestContext, fetch: &Fetch, limits: &Limits) -> Self {
+    fn of(context: &RequestContext, fetch: &mut Fetch, limits: &Limits) -> Self {
         let mut share = context.node.response_memory.take_up_to(limits.max_bytes);
         let mut budget = Budget::new(if fetch.reader.is_exempt() { limits.max_bytes } else { share.bytes() });
-        let fetched: Vec<FetchedPartition> = fetch
-            .targets()
-            .map(|target| partition::read(context, target, &fetch.reader, &mut budget))
-            .collect();
+        let fetched = fetch.read(context, &mut budget);
         // Where memory is short, any batch is enough.
         let enough = limits.min_bytes.min(share.bytes().max(1));
         share.resize(budget.used);
         let is_enough =
-            budget.used >= enough || fetched.iter().any(FetchedPartition::is_error) || fetch.is_empty();
+            budget.used >= enough || fetched.iter().any(|(_, read)| read.is_error()) || fetch.is_empty();
         Self { fetched, share, is_enough }
     }
 }

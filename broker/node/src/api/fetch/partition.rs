@@ -12,7 +12,7 @@ use strait_wire::record_data::RecordData;
 
 use super::reader::Reader;
 use crate::request::RequestContext;
-use crate::state::fetch_session::{SentOffsets, SessionPartition};
+use crate::state::fetch_session::{Answer, SentOffsets, SessionPartition};
 use crate::state::partition::{Absent, Offsets, Partition, PartitionRead, ReadError};
 
 /// First version whose clients know zstd.
@@ -21,7 +21,7 @@ const ZSTD: i16 = 10;
 const MOST_MISFITS: usize = 100;
 
 /// One partition of a request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct FetchTarget {
     pub(super) requested: SessionPartition,
     /// The partition, or why it can't be read.
@@ -38,6 +38,11 @@ pub(super) struct Budget {
 impl Budget {
     pub(super) fn new(bytes: usize) -> Self {
         Self { left: bytes, used: 0, misfits: 0 }
+    }
+
+    /// The first batch of a response is sent whatever its size.
+    pub(super) fn has_room(&self) -> bool {
+        self.left > 0 || self.used == 0
     }
 }
 
@@ -84,14 +89,15 @@ impl FetchedPartition {
         self.read.size
     }
 
-    pub(super) fn has_records(&self) -> bool {
-        self.read.size > 0
-    }
-
-    /// What the client gets to know of the partition besides records.
-    pub(super) fn offsets(&self) -> SentOffsets {
-        let Offsets { log_start, last_stable, high_watermark, .. } = self.read.offsets;
-        SentOffsets { log_start, last_stable, high_watermark }
+    /// What a session notes of it.
+    pub(super) fn answer(&self, requested: &SessionPartition) -> Answer {
+        let Offsets { log_start, last_stable, high_watermark, log_end } = self.read.offsets;
+        Answer {
+            offsets: SentOffsets { log_start, last_stable, high_watermark },
+            has_records: self.read.size > 0,
+            is_error: self.is_error(),
+            is_at_end: requested.fetch_offset == log_end,
+        }
     }
 
     /// The partition's part of the response, and where its records are when they stay in a file.

@@ -49,6 +49,12 @@ impl Reader {
         Self { isolation: Isolation::Replica, needs_leader: true, rack: None, follower: Some(follower) }
     }
 
+    /// Whether its answer changes only with the partition. A follower acknowledges records with each request, and a consumer
+    /// with a rack may be sent to another replica at any time.
+    pub(super) fn needs_only_news(&self, context: &RequestContext) -> bool {
+        self.follower.is_none() && (self.rack.is_none() || context.node.replication.get().is_none())
+    }
+
     /// Quotas and limits of clients do not apply: a follower that they held back would leave the ISR.
     pub(super) fn is_exempt(&self) -> bool {
         self.follower.as_ref().is_some_and(|follower| follower.is_allowed)

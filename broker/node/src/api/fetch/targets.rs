@@ -11,11 +11,11 @@ use strait_wire::message::fetch::{
     FetchRequest, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
 };
 
-use super::partition::{FetchTarget, FetchedPartition};
+use super::partition::{self, Budget, FetchTarget, FetchedPartition};
 use super::reader::{Follower, Reader};
 use crate::request::RequestContext;
-use crate::state::fetch_session::{Change, FetchSession, SessionPartition, TopicKey};
-use crate::state::partition::Partition;
+use crate::state::fetch_session::{Begun, Change, FetchSession, FoundTopic, SessionPartition, TopicKey};
+use crate::state::partition::{Partition, Waiter, Waiting};
 use crate::state::replication::{BrokerEndpoint, CurrentLeader};
 use crate::system::clock::monotonic_ms;
 
@@ -24,11 +24,15 @@ const BY_ID: i16 = 13;
 /// First version whose responses name the leader (KIP-951).
 const WITH_LEADER: i16 = 16;
 
+/// What was read of each partition, in the order of the response.
+pub(super) type Fetched = Vec<(FetchTarget, FetchedPartition)>;
+
 /// A request with its session.
 #[derive(Debug)]
 pub(super) struct Fetch {
     pub(super) reader: Reader,
-    targets: Vec<FetchTarget>,
+    /// All partitions, or none if the session says which of them have news.
+    targets: Option<Vec<FetchTarget>>,
     /// None where the client did not request one.
     session: Option<FetchSession>,
     /// Only what changed is answered.
@@ -44,8 +48,16 @@ pub(super) fn fetch(
     let (session_id, session_epoch) = (request.session_id, request.session_epoch);
     let is_by_id = context.version >= BY_ID;
     let change = Change { is_privileged: reader.is_exempt(), ..change(request, is_by_id) };
-    let (session, requested, is_incremental) =
-        context.node.fetch_sessions.begin(session_id, session_epoch, is_by_id, change)?;
+    let begun = context.node.fetch_sessions.begin(session_id, session_epoch, is_by_id, change)?;
+    let (requested, session, is_incremental) = match begun {
+        Begun::Alone(requested) => (requested, None, false),
+        Begun::First(session) => (session.partitions(), Some(session), false),
+        Begun::Incremental(mut session) if reader.needs_only_news(context) => {
+            session.find_topics(|key| find_topic(context, &reader, key));
+            return Ok(Fetch { reader, targets: None, session: Some(session), is_incremental: true });
+        }
+        Begun::Incremental(session) => (session.partitions(), Some(session), true),
+    };
     let targets = requested.into_iter().map(|requested| {
         let partition = find(context, &reader, &requested);
         FetchTarget { requested, partition }
@@ -54,9 +66,7 @@ pub(super) fn fetch(
     if let Some(follower) = &reader.follower {
         note_progress(follower, &mut targets);
     }
-    // As in Kafka those that do not exist are answered last.
-    targets.sort_by_key(|target| target.partition.is_err());
-    Ok(Fetch { reader, targets, session, is_incremental })
+    Ok(Fetch { reader, targets: Some(targets), session, is_incremental })
 }
 
 /// A follower's fetch offsets acknowledge the records before them, once for each request.
@@ -78,7 +88,7 @@ fn note_progress(follower: &Follower, targets: &mut [FetchTarget]) {
 }
 
 fn change(request: FetchRequest, is_by_id: bool) -> Change {
-    let key = |name: String, id| if is_by_id { TopicKey::Id(id) } else { TopicKey::Name(name) };
+    let key = |name: String, id| if is_by_id { TopicKey::Id(id) } else { TopicKey::Name(name.into()) };
     let mut change = Change::default();
     for topic in request.topics {
         let topic_key = key(topic.topic, topic.topic_id);
@@ -96,12 +106,17 @@ fn find(
     reader: &Reader,
     requested: &SessionPartition,
 ) -> Result<Arc<Partition>, ErrorCode> {
+    let topic = find_topic(context, reader, &requested.topic)?;
+    topic.partition(requested.index).cloned().ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+}
+
+fn find_topic(context: &RequestContext, reader: &Reader, key: &TopicKey) -> FoundTopic {
     let may_read = |name: &str| match &reader.follower {
         Some(follower) if follower.is_allowed => Ok(()),
         None if context.may(Operation::Read, ResourceType::Topic, name) => Ok(()),
         _ => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
     };
-    let topic = match &requested.topic {
+    let topic = match key {
         TopicKey::Name(name) => {
             may_read(name)?;
             context.node.topics.by_name(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?
@@ -115,21 +130,43 @@ fn find(
     if reader.follower.is_none() && context.is_sent_away_from(&topic) {
         return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
-    topic.partition(requested.index).cloned().ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    Ok(topic)
 }
 
 impl Fetch {
-    pub(super) fn targets(&self) -> impl Iterator<Item = &FetchTarget> {
-        self.targets.iter()
+    /// Reads the partitions within the budget.
+    pub(super) fn read(&mut self, context: &RequestContext, budget: &mut Budget) -> Fetched {
+        let mut fetched = Fetched::with_capacity(self.targets.as_ref().map_or(0, Vec::len));
+        let mut read = |target: FetchTarget| {
+            let read = partition::read(context, &target, &self.reader, budget);
+            fetched.push((target, read));
+            budget.has_room()
+        };
+        if let Some(targets) = &self.targets {
+            targets.iter().for_each(|target| _ = read(target.clone()));
+        } else if let Some(session) = &mut self.session {
+            session.read_news(|requested, found| {
+                let partition = found.cloned().map_or_else(|| find(context, &self.reader, requested), Ok);
+                read(FetchTarget { requested: requested.clone(), partition })
+            });
+        }
+        // As in Kafka those that do not exist are answered last.
+        if fetched.iter().any(|(target, _)| target.partition.is_err()) {
+            fetched.sort_by_key(|(target, _)| target.partition.is_err());
+        }
+        fetched
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        // A session without partitions waits, as in Kafka: its client sends the request again.
-        self.targets.is_empty() && self.session.is_none()
+        self.targets.as_ref().is_some_and(Vec::is_empty)
     }
 
-    pub(super) fn partitions(&self) -> impl Iterator<Item = &Arc<Partition>> {
-        self.targets.iter().filter_map(|target| target.partition.as_ref().ok())
+    /// A waiter that each change of a partition wakes, for as long as the second value lives.
+    pub(super) fn watch(&self) -> (Arc<Waiter>, Vec<Waiting>) {
+        let waiter = self.session.as_ref().map_or_else(Arc::default, |session| Arc::clone(session.waiter()));
+        let partitions = self.targets.iter().flatten().filter_map(|target| target.partition.as_ref().ok());
+        let waiting = partitions.map(|partition| partition.wait(&waiter)).collect();
+        (waiter, waiting)
     }
 
     /// An empty response for a throttled client. An incremental session stays as it is.
@@ -144,20 +181,15 @@ impl Fetch {
     pub(super) fn respond(
         mut self,
         context: &RequestContext,
-        fetched: Vec<FetchedPartition>,
+        fetched: Fetched,
     ) -> (FetchResponse, Vec<FileRange>) {
         let (mut files, mut node_endpoints) = (Vec::new(), Vec::new());
         let mut responses: Vec<FetchableTopicResponse> = Vec::new();
         let mut last: Option<TopicKey> = None;
-        for (target, fetched) in self.targets.into_iter().zip(fetched) {
+        for (target, fetched) in fetched {
             let mut is_shown = !self.is_incremental;
             if let Some(session) = &mut self.session {
-                is_shown |= session.answered(
-                    &target.requested,
-                    fetched.offsets(),
-                    fetched.has_records(),
-                    fetched.is_error(),
-                );
+                is_shown |= session.answered(&target.requested, fetched.answer(&target.requested));
             }
             if !is_shown {
                 continue;
@@ -206,8 +238,10 @@ fn name_leader(
 
 fn topic_response(key: &TopicKey, data: PartitionData) -> FetchableTopicResponse {
     let partitions = vec![data];
-    match key.clone() {
-        TopicKey::Name(topic) => FetchableTopicResponse { topic, partitions, ..Default::default() },
-        TopicKey::Id(topic_id) => FetchableTopicResponse { topic_id, partitions, ..Default::default() },
+    match key {
+        TopicKey::Name(name) => {
+            FetchableTopicResponse { topic: name.to_string(), partitions, ..Default::default() }
+        }
+        TopicKey::Id(id) => FetchableTopicResponse { topic_id: *id, partitions, ..Default::default() },
     }
 }

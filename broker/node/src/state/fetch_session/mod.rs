@@ -3,6 +3,8 @@
 
 // One session.
 mod session;
+// Which of its partitions a request reads.
+mod turns;
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,13 +12,13 @@ use std::time::{Duration, Instant};
 
 use strait_wire::error_code::ErrorCode;
 
-pub(crate) use session::{Change, FetchSession, SentOffsets, SessionPartition, TopicKey};
+pub(crate) use session::{Answer, Change, FetchSession, FoundTopic, SentOffsets, SessionPartition, TopicKey};
 
 /// Epoch of a request that wants no session after it.
 const FINAL_EPOCH: i32 = -1;
 /// Epoch of a request that names everything.
 const FIRST_EPOCH: i32 = 0;
-/// A session may lose its place when it was not used for this long.
+/// A session that was not used for this long is closed, because each append to its partitions has to tell it.
 const EVICTABLE: Duration = Duration::from_secs(120);
 
 /// All sessions but those of requests that are being answered.
@@ -26,8 +28,15 @@ pub(crate) struct FetchSessions {
     sessions: Mutex<HashMap<i32, (Instant, FetchSession)>>,
 }
 
-/// The session, the partitions that are requested, and whether only changes are answered.
-type Begun = (Option<FetchSession>, Vec<SessionPartition>, bool);
+/// What a request refers to.
+#[derive(Debug)]
+pub(crate) enum Begun {
+    /// The client wants no session, or there is no room for one.
+    Alone(Vec<SessionPartition>),
+    /// The first request of a session, whose response names all partitions.
+    First(FetchSession),
+    Incremental(FetchSession),
+}
 
 impl FetchSessions {
     /// Room for `slots` sessions (`max.incremental.fetch.session.cache.slots`).
@@ -48,9 +57,12 @@ impl FetchSessions {
         change: Change,
     ) -> Result<Begun, ErrorCode> {
         if epoch == FINAL_EPOCH || epoch == FIRST_EPOCH {
-            self.sessions().remove(&id);
+            // Closing a large session takes long, so it happens without the lock.
+            let closed = self.sessions().remove(&id);
+            drop(closed);
+            let change = Change { forgotten: Vec::new(), ..change };
             let session = (epoch == FIRST_EPOCH).then(|| self.create(is_by_id, &change)).flatten();
-            return Ok((session, change.requested, false));
+            return Ok(session.map_or(Begun::Alone(change.requested), Begun::First));
         }
         let mut sessions = self.sessions();
         let (_, found) = sessions.get(&id).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
@@ -62,9 +74,9 @@ impl FetchSessions {
         }
         let (_, mut session) = sessions.remove(&id).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
         drop(sessions);
-        session.apply(change);
-        let requested = session.partitions();
-        Ok((Some(session), requested, true))
+        session.apply(&change);
+        // As in Kafka, a request that forgets the last partition closes its session, and is answered like one without a session.
+        Ok(if session.is_empty() { Begun::Alone(change.requested) } else { Begun::Incremental(session) })
     }
 
     fn create(&self, is_by_id: bool, change: &Change) -> Option<FetchSession> {
@@ -90,6 +102,12 @@ impl FetchSessions {
         });
         let oldest = evictable.min_by_key(|(_, (used, _))| *used).map(|(id, _)| *id);
         oldest.is_some_and(|id| sessions.remove(&id).is_some())
+    }
+
+    /// Closes the sessions that their clients have abandoned.
+    pub(crate) fn close_unused(&self, now: Instant) {
+        let closed = Vec::from_iter(self.sessions().extract_if(|_, (used, _)| now - *used > EVICTABLE));
+        drop(closed);
     }
 
     /// Keeps a session for its next request. Returns its id, or 0 where there is no room.

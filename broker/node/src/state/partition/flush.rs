@@ -43,7 +43,12 @@ impl Partition {
         };
         let Some(plan) = plan else { return Ok(()) };
         let flushed = plan.run();
-        self.exclusive().log.as_mut().map_or(Ok(()), |log| log.finish_flush(flushed))
+        let mut state = self.exclusive();
+        state.log.as_mut().map_or(Ok(()), |log| log.finish_flush(flushed))?;
+        state.advance_high_watermark();
+        drop(state);
+        self.waiters.wake();
+        Ok(())
     }
 
     fn flush_until(&self, offset: i64) -> Result<(), FlushError> {

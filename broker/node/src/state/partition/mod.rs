@@ -192,6 +192,11 @@ impl Partition {
 
     /// Has `waiter` woken by changes of this partition while the result lives.
     pub(crate) fn wait(&self, waiter: &std::sync::Arc<Waiter>) -> Waiting {
-        self.waiters.add(waiter)
+        self.waiters.add(waiter, None)
+    }
+
+    /// The same, and [`Waiter::take_changed`] names this partition by `tag`.
+    pub(crate) fn wait_as(&self, waiter: &std::sync::Arc<Waiter>, tag: u64) -> Waiting {
+        self.waiters.add(waiter, Some(tag))
     }
 }

@@ -1,6 +1,7 @@
-//! Fetches that wait for records, woken by every change of a partition they wait for. Each connection waits for one
-//! fetch at most, which bounds the list.
+//! Requests and fetch sessions that are woken by every change of a partition. Each connection waits for one request at
+//! most, and the number of sessions is limited, which bounds the list.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tokio::sync::Notify;
@@ -9,6 +10,8 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct Waiter {
     changed: Notify,
+    /// The tags of the partitions that have changed.
+    tags: Mutex<BTreeSet<u64>>,
 }
 
 impl Waiter {
@@ -16,9 +19,22 @@ impl Waiter {
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }
+
+    /// The tags of the partitions that have changed since the last call.
+    pub(crate) fn take_changed(&self) -> BTreeSet<u64> {
+        std::mem::take(&mut self.tags.lock().unwrap_or_else(PoisonError::into_inner))
+    }
 }
 
-type List = Mutex<Vec<(u64, Arc<Waiter>)>>;
+#[derive(Debug)]
+struct Listed {
+    number: u64,
+    waiter: Arc<Waiter>,
+    /// What the waiter calls this partition, if it needs to know which one has changed.
+    tag: Option<u64>,
+}
+
+type List = Mutex<Vec<Listed>>;
 
 /// Fetches that wait for one partition.
 #[derive(Debug, Default)]
@@ -34,16 +50,19 @@ pub(crate) struct Waiting {
 }
 
 impl Waiters {
-    pub(super) fn add(&self, waiter: &Arc<Waiter>) -> Waiting {
+    pub(super) fn add(&self, waiter: &Arc<Waiter>, tag: Option<u64>) -> Waiting {
         let mut list = self.list.lock().unwrap_or_else(PoisonError::into_inner);
-        let number = list.last().map_or(0, |(last, _)| last.wrapping_add(1));
-        list.push((number, Arc::clone(waiter)));
+        let number = list.last().map_or(0, |last| last.number.wrapping_add(1));
+        list.push(Listed { number, waiter: Arc::clone(waiter), tag });
         Waiting { number, list: Arc::downgrade(&self.list) }
     }
 
     /// Wakes all of them.
     pub(super) fn wake(&self) {
-        for (_, waiter) in self.list.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        for Listed { waiter, tag, .. } in self.list.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+            if let Some(tag) = tag {
+                waiter.tags.lock().unwrap_or_else(PoisonError::into_inner).insert(*tag);
+            }
             waiter.changed.notify_one();
         }
     }
@@ -53,7 +72,7 @@ impl Drop for Waiting {
     fn drop(&mut self) {
         if let Some(list) = self.list.upgrade() {
             let mut list = list.lock().unwrap_or_else(PoisonError::into_inner);
-            list.retain(|(number, _)| *number != self.number);
+            list.retain(|listed| listed.number != self.number);
         }
     }
 }
@@ -66,10 +85,10 @@ mod tests {
     fn who_stops_waiting_is_forgotten() {
         let waiters = Waiters::default();
         let waiter = Arc::new(Waiter::default());
-        let first = waiters.add(&waiter);
-        let second = waiters.add(&waiter);
+        let first = waiters.add(&waiter, None);
+        let second = waiters.add(&waiter, None);
         drop(first);
-        let third = waiters.add(&waiter);
+        let third = waiters.add(&waiter, None);
         assert_eq!(waiters.list.lock().expect("the list").len(), 2);
         drop((second, third));
         assert!(waiters.list.lock().expect("the list").is_empty());
@@ -80,9 +99,21 @@ mod tests {
     async fn a_change_before_the_wait_is_not_lost() {
         let waiters = Waiters::default();
         let waiter = Arc::new(Waiter::default());
-        let _waiting = waiters.add(&waiter);
+        let _waiting = waiters.add(&waiter, None);
         waiters.wake();
         waiters.wake();
         waiter.changed().await;
+    }
+
+    #[test]
+    fn a_waiter_learns_once_which_partitions_have_changed() {
+        let partitions: [Waiters; 3] = Default::default();
+        let waiter = Arc::new(Waiter::default());
+        let _waiting = Vec::from_iter((0..).zip(&partitions).map(|(tag, one)| one.add(&waiter, Some(tag))));
+        for index in [2, 0, 2] {
+            partitions[index].wake();
+        }
+        assert_eq!(Vec::from_iter(waiter.take_changed()), [0, 2]);
+        assert!(waiter.take_changed().is_empty());
     }
 }

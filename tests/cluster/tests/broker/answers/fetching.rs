@@ -4,6 +4,9 @@ use anyhow::{Context, Result};
 use strait_wire::batch::BatchHeader;
 use strait_wire::ids::Uuid;
 use strait_wire::message::create_topics::{CreatableTopic, CreateTopicsRequest};
+use strait_wire::message::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
 use strait_wire::message::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData,
 };
@@ -205,6 +208,44 @@ fn sessions(wire: &mut Wire, answers: &mut Answers) -> Result<()> {
     Ok(())
 }
 
+/// Partitions that have had nothing to read for a while, and partitions for which a response has no room.
+fn quiet_sessions(peer: &mut Peer) -> Result<Answers> {
+    let (mut wire, mut answers) = (peer.wire()?, Answers::default());
+    requests::create(&mut wire, TOPIC, 4, &[])?;
+    let first = FetchRequest { session_epoch: 0, ..request((0..4).map(|index| asked(index, 0)).collect()) };
+    let mut session = Session { wire: &mut wire, answers: &mut answers, id: 0 };
+    session.id = session.ask("created", first, FETCH)?.session_id;
+    session.next("nothing new", 1, Vec::new())?;
+    session.next("nothing new", 2, Vec::new())?;
+    (0..3).try_for_each(|partition| session.write(partition))?;
+    let one_batch = |id, session_epoch, partitions: Vec<FetchPartition>| {
+        let mut request = FetchRequest { session_id: id, session_epoch, max_bytes: 1, ..request(partitions) };
+        request.topics.retain(|topic| !topic.partitions.is_empty());
+        request
+    };
+    session.ask("room for one of three", one_batch(session.id, 3, Vec::new()), FETCH)?;
+    session.write(3)?;
+    session.ask("room for the second", one_batch(session.id, 4, vec![asked(0, 3)]), FETCH)?;
+    session.next("room for the others", 5, vec![asked(1, 3)])?;
+    session.next("moved on", 6, vec![asked(2, 3), asked(3, 3)])?;
+    session.next("nothing new", 7, Vec::new())?;
+    let partitions = vec![DeleteRecordsPartition { partition_index: 1, offset: 3 }];
+    let topics = vec![DeleteRecordsTopic { name: TOPIC.to_owned(), partitions }];
+    session.wire.ask(&DeleteRecordsRequest { topics, timeout_ms: 10_000 }, 2)?;
+    session.next("a later log start", 8, Vec::new())?;
+    session.next("nothing new", 9, Vec::new())?;
+    session.next("back in a quiet partition", 10, vec![asked(2, 0)])?;
+    let forgotten =
+        ForgottenTopic { topic: TOPIC.to_owned(), partitions: (0..4).collect(), ..Default::default() };
+    let last = FetchRequest {
+        forgotten_topics_data: vec![forgotten],
+        ..one_batch(session.id, 11, vec![asked(2, 3)])
+    };
+    session.ask("all are forgotten, and one of them is requested", last, FETCH)?;
+    session.next("after its end", 12, Vec::new())?;
+    Ok(answers)
+}
+
 fn request_by_id(topics: Vec<FetchTopic>) -> FetchRequest {
     FetchRequest { max_wait_ms: 10, min_bytes: 1, topics, ..Default::default() }
 }
@@ -265,4 +306,9 @@ fn widen(wire: &mut Wire) -> Result<()> {
 #[test]
 fn records_are_fetched_as_from_kafka() {
     compare("fetch", &[], scenario);
+}
+
+#[test]
+fn a_session_names_the_same_partitions_as_kafka_does() {
+    compare("fetch-session", &[], quiet_sessions);
 }
