@@ -15,6 +15,8 @@ const DRILL_MODES: [&str; 5] = ["rehearse", "isolate", "switchover", "failover",
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Between two lines about what an operation waits for: their figures change all the time.
 const WAITS_INTERVAL: Duration = Duration::from_secs(3);
+/// How long a command follows an operation whose daemon does not answer. That leaves time for a restart.
+const SILENCE_LIMIT: Duration = Duration::from_secs(300);
 const STEP_COLUMNS: Columns = Columns {
     all: &["step", "started_at_ms", "ended_at_ms", "found", "has_changed", "is_undone"],
     table: &["step", "found"],
@@ -488,7 +490,11 @@ pub(super) fn follow(
 ) -> Result<Value, Failure> {
     let id = begun["id"].clone();
     let (mut told, mut waits, mut operation) = (0, String::new(), begun);
-    let mut quiet_until = Instant::now() + WAITS_INTERVAL;
+    let (mut quiet_until, mut silent_since) = (Instant::now() + WAITS_INTERVAL, None::<Instant>);
+    let advice = format!(
+        "The operation continues when that daemon returns, or on another one. There, `strait status {flow} operation` shows its progress, \
+         and `strait status active` shows which cluster clients should use"
+    );
     loop {
         let steps = operation["steps"].as_array().cloned().unwrap_or_default();
         for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
@@ -504,7 +510,9 @@ pub(super) fn follow(
             return Ok(operation);
         }
         std::thread::sleep(POLL_INTERVAL);
-        operation = match daemon.read(&["v1", "flows", flow, "operation"]) {
+        let answer = daemon.read(&["v1", "flows", flow, "operation"]);
+        silent_since = silent_since.filter(|_| answer.is_err());
+        operation = match answer {
             Ok(newest) if newest["id"] == id => newest,
             // A failover waits for its approval, while this one continues.
             Ok(newest) if newest["state"] == "awaiting_approval" => return Ok(operation),
@@ -523,8 +531,18 @@ pub(super) fn follow(
                 // An automatic reverse has begun since the last poll, and the last steps are yet to be shown.
                 ended
             }
-            // It continues, here or on another daemon.
-            Err(_) => operation,
+            Err(_) => {
+                let since = silent_since.get_or_insert_with(|| {
+                    output::tell(&format!("The daemon does not report the operation, retrying. {advice}."));
+                    Instant::now()
+                });
+                if since.elapsed() >= SILENCE_LIMIT {
+                    let limit = humantime::format_duration(SILENCE_LIMIT);
+                    let problem = format!("the daemon has not reported the operation for {limit}. {advice}");
+                    return Err(Failure::known(Cause::Unreachable, problem));
+                }
+                operation
+            }
         };
     }
 }

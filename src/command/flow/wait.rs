@@ -165,7 +165,9 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         }
         let detail = match unmeasured {
             0 => format!("{left} records to copy"),
-            _ if worker_since_ms.is_some() => "not all workers have reported their progress yet".to_owned(),
+            _ if worker_since_ms.is_some() => {
+                "not all workers have reported their progress yet, which can take 20 s; `strait status` shows whether the flow has stopped".to_owned()
+            }
             _ if partitions.is_empty() => "the flow has no partitions yet".to_owned(),
             _ => format!("at least {left} records to copy; partitions not measured yet: {unmeasured}"),
         };
