@@ -168,6 +168,14 @@ impl HealthSource {
                 facts.add_shards(&worker, shards, age.as_secs_f64());
             }
         }
+        if let Some(unreported) =
+            evaluations.unreported_seconds(&status.id).filter(|_| scope == Scope::WholeFlow)
+        {
+            let of_topics = facts.topics.values_mut().map(|topic| &mut topic.rpo_seconds);
+            for seconds in of_topics.chain([&mut facts.rpo_seconds]) {
+                *seconds = Some(seconds.map_or(unreported, |known| known.max(unreported)));
+            }
+        }
         let readiness = readiness.filter(|latest| Some(latest.evaluated_at_ms) > moved_at_ms);
         facts.failed_checks = readiness.map(|latest| {
             latest.failures().map(|one| Finding::new(one.check.as_str(), &one.found, &one.fix)).collect()

@@ -26,6 +26,11 @@ impl Coverage {
         fits
     }
 
+    /// Whether it has some shards, but not all.
+    pub fn is_partial(&self) -> bool {
+        !self.0.is_empty() && !self.is_whole()
+    }
+
     pub fn is_whole(&self) -> bool {
         self.0.first().is_some_and(|&(_, count)| (0..count).all(|index| self.0.contains(&(index, count))))
     }
@@ -48,6 +53,7 @@ mod tests {
             let mut covered = shards(&[0], 3);
             assert_eq!((covered.add(&older), covered.is_whole()), (counts, is_whole), "{case}");
         }
-        assert!(!Coverage::default().is_whole());
+        assert!(!Coverage::default().is_whole() && !Coverage::default().is_partial());
+        assert!(shards(&[0], 2).is_partial() && !shards(&[0, 1], 2).is_partial());
     }
 }

@@ -31,7 +31,6 @@ pub(super) fn collect(readiness: &Readiness, detail: Detail, families: &mut Fami
 /// What is not known has no series.
 pub(super) fn collect_costs(readiness: &Readiness, families: &mut Families) {
     let loss = &readiness.loss;
-    let replayed: i64 = readiness.replay.iter().filter_map(|group| group.records).sum();
     for (name, help, value) in [
         (
             "strait_failover_loss_records",
@@ -46,7 +45,7 @@ pub(super) fn collect_costs(readiness: &Readiness, families: &mut Families) {
         (
             "strait_failover_replay_records",
             "Records that groups would read again after a failover now.",
-            Some(replayed as f64),
+            readiness.replay_records.map(|records| records as f64),
         ),
         (
             "strait_failover_drain_seconds",

@@ -95,8 +95,9 @@ async fn get_rpo(
     Path(flow): Path<String>,
 ) -> Result<Json<FlowRpo>, Problem> {
     let status = find(&status, &flow)?;
+    let own = Rpo::of(&status, &status.traffic.counts(), unix_ms()).of_flow();
     Ok(Json(FlowRpo {
-        seconds: Rpo::of(&status, &status.traffic.counts(), unix_ms()).of_flow(),
+        seconds: evaluations.rpo_seconds(&flow, own),
         records: evaluations.latest(&flow).and_then(|latest| latest.loss.records),
         target_seconds: status.rpo_target_ms.map(|target_ms| target_ms as f64 / 1_000.0),
         history: evaluations.rpo_history(&flow),

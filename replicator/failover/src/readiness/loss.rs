@@ -1,5 +1,6 @@
 //! What a failover would cost now: lost records, records that groups read again, and time.
 
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
 
 use super::facts::{CopyFacts, Facts, GroupFacts, PartitionFacts};
@@ -17,6 +18,12 @@ impl PartitionFacts {
     /// Source offsets that are not at the target.
     fn missing(&self) -> Option<i64> {
         Some((self.source_end? - self.position?).max(0) + self.hidden_records)
+    }
+
+    /// The other partitions' rate says nothing about such a partition.
+    fn has_stopped(&self) -> bool {
+        use StateName::{Paused, Refused, RetentionGap, Unauthorized, Unreachable};
+        [Paused, Refused, RetentionGap, Unauthorized, Unreachable].contains(&self.state)
     }
 
     fn loss(&self) -> Option<PartitionLoss> {
@@ -76,13 +83,15 @@ pub(super) fn drain_seconds(facts: &Facts, loss: &LossEstimate) -> Option<f64> {
         0 => Some(0.0),
         records => {
             let rate = facts.copy.copied_per_second;
-            (rate > 0.0).then(|| records as f64 / rate)
+            let is_stuck =
+                of_applications(&facts.copy).any(|one| one.missing() > Some(0) && one.has_stopped());
+            (rate > 0.0 && !is_stuck).then(|| records as f64 / rate)
         }
     }
 }
 
-/// What each group would read again, the worst first; what is not known may be the worst.
-pub(super) fn replay(facts: &Facts) -> Vec<GroupReplay> {
+/// What each group would read again, the worst first; what is not known may be the worst. Also returns their sum.
+pub(super) fn replay(facts: &Facts) -> (Vec<GroupReplay>, Option<i64>) {
     // What was committed since the last sync is read again. A source that is gone commits nothing more.
     let until_ms = facts.source.outage.as_ref().map_or(facts.now_ms, |outage| outage.since_ms);
     let mut replays: Vec<GroupReplay> = facts
@@ -92,8 +101,12 @@ pub(super) fn replay(facts: &Facts) -> Vec<GroupReplay> {
         .filter_map(|group| of_group(group, facts.groups.synced_at_ms, until_ms))
         .collect();
     replays.sort_by_key(|replay| std::cmp::Reverse(replay.records.unwrap_or(i64::MAX)));
+    let sum = replays.iter().filter_map(|replay| replay.records).fold(0, i64::saturating_add);
+    let is_known = !facts.is_synced_elsewhere
+        && facts.groups.synced_at_ms > 0
+        && replays.iter().all(|replay| replay.records.is_some());
     replays.truncate(MOST_GROUPS);
-    replays
+    (replays, (is_known || sum > 0).then_some(sum))
 }
 
 fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<GroupReplay> {

@@ -155,6 +155,10 @@ pub struct Readiness {
     pub loss: LossEstimate,
     /// The worst groups first.
     pub replay: Vec<GroupReplay>,
+    /// The sum for all groups, including those that `replay` has no room for. It is a lower bound if some groups are not known, and null
+    /// if it would then be 0.
+    #[serde(default)]
+    pub replay_records: Option<i64>,
     /// Until a planned promote has copied everything, at the present rates. Null while it is not known, or never.
     pub drain_seconds: Option<f64>,
 }
@@ -173,6 +177,7 @@ impl Readiness {
         } else {
             loss::loss(&facts.copy, facts.now_ms)
         };
+        let (replay, replay_records) = loss::replay(facts);
         Self {
             flow: facts.flow.clone(),
             is_ready: checks.iter().all(|result| result.level != Level::Failure),
@@ -180,7 +185,8 @@ impl Readiness {
             checks,
             drain_seconds: loss::drain_seconds(facts, &loss),
             loss,
-            replay: loss::replay(facts),
+            replay,
+            replay_records,
         }
     }
 

@@ -41,12 +41,22 @@ pub struct RpoHistory {
 impl RpoHistory {
     /// Takes a sample in.
     pub fn add(&mut self, sample: RpoSample) {
+        self.last = Some(sample);
+        self.add_to_minute(sample);
+    }
+
+    /// Takes in a sample that lacks some shards of the flow. It does not replace an earlier proof, because those shards may have
+    /// stood still since.
+    pub fn add_partial(&mut self, sample: RpoSample) {
+        if self.proven_at_ms().is_some() { self.add_to_minute(sample) } else { self.add(sample) }
+    }
+
+    fn add_to_minute(&mut self, sample: RpoSample) {
         let minute = sample.at_ms.div_euclid(MINUTE_MS);
         let worst = self.minutes.entry(minute).or_insert(sample);
         if worst.seconds < sample.seconds {
             *worst = sample;
         }
-        self.last = Some(sample);
         self.minutes = self.minutes.split_off(&(minute - MOST_MINUTES + 1));
     }
 
@@ -117,6 +127,17 @@ mod tests {
             [(10_000, Some(9.0)), (60_000, None), (120_000, None), (180_000, Some(3.0)), (240_000, None)];
         assert_eq!(shown, expected);
         assert_eq!(history.proven_at_ms(), Some(177_000));
+    }
+
+    #[test]
+    fn a_sample_of_some_shards_does_not_replace_a_proof() {
+        let mut history = RpoHistory::default();
+        history.add_partial(sample(5_000, 1.0));
+        assert_eq!(history.proven_at_ms(), Some(4_000));
+        history.add(sample(10_000, 2.0));
+        history.add_partial(sample(20_000, 3.0));
+        assert_eq!(history.proven_at_ms(), Some(8_000));
+        assert_eq!(history.samples(20_000), [sample(20_000, 3.0)]);
     }
 
     #[test]

@@ -745,9 +745,20 @@ fn a_worker_without_shards_answers_with_the_results_of_the_others() {
 }
 
 #[test]
+fn the_lag_of_a_shared_flow_is_that_of_its_slowest_worker() {
+    let slow = worker("b", |facts| facts.copy.rpo_seconds = Some(9.0));
+    let whole = worker("a", |_| {}).with_others(&[slow], true);
+    let lag = whole.checks.iter().find(|result| result.check == Check::Lag).expect("a check");
+    assert!(lag.level == Level::Ok && lag.found.contains("(on b;"), "{lag:?}");
+}
+
+#[test]
 fn a_planned_failover_takes_until_the_copy_has_caught_up() {
     let mut facts = well();
     assert_eq!(Readiness::of(&facts).drain_seconds, Some(0.5));
+    facts.copy.partitions[0].state = StateName::Refused;
+    assert_eq!(Readiness::of(&facts).drain_seconds, None);
+    facts.copy.partitions[0].state = StateName::Running;
     facts.copy.copied_per_second = 0.0;
     assert_eq!(Readiness::of(&facts).drain_seconds, None);
     facts.copy.partitions[0].position = Some(100);
@@ -860,4 +871,22 @@ fn canaries_and_heartbeats_are_no_loss() {
     }
     let loss = Readiness::of(&facts).loss;
     assert_eq!((loss.records, loss.partitions.len()), (Some(10), 1));
+}
+
+#[test]
+fn the_total_replay_is_zero_only_if_it_is_known() {
+    let total = |change: fn(&mut Facts)| worker("a", change).with_others(&[], false).replay_records;
+    assert_eq!(total(|facts| facts.groups.groups.clear()), Some(0));
+    assert_eq!(total(|facts| (facts.groups.groups, facts.is_synced_elsewhere) = (Vec::new(), true)), None);
+    assert_eq!(total(|facts| (facts.groups.groups, facts.groups.synced_at_ms) = (Vec::new(), 0)), None);
+    assert_eq!(
+        total(|facts| facts.groups.groups.iter_mut().for_each(|group| group.read_per_second = None)),
+        None
+    );
+    let one = total(|facts| facts.groups.groups.truncate(1)).expect("the replay of one group");
+    assert!(one > 0);
+    assert_eq!(
+        total(|facts| facts.groups.groups = vec![facts.groups.groups[0].clone(); 2_000]),
+        Some(one * 2_000)
+    );
 }

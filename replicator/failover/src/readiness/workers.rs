@@ -87,6 +87,7 @@ impl WorkerReadiness {
         whole.is_ready = whole.checks.iter().all(|result| result.level != Level::Failure);
         if let Some(first) = all.iter().find(|one| one.has_first_shard) {
             whole.replay.clone_from(&first.readiness.replay);
+            whole.replay_records = first.readiness.replay_records;
         }
         let copying = Vec::from_iter(all.iter().filter(|one| one.has_partitions).map(|one| &one.readiness));
         let copying = if copying.is_empty() { vec![&self.readiness] } else { copying };
@@ -98,8 +99,12 @@ impl WorkerReadiness {
 }
 
 fn worst_result(all: &[&WorkerReadiness], check: Check) -> Option<CheckResult> {
-    let results = || all.iter().filter_map(|one| Some((&one.worker, one.result(check)?)));
-    let (worker, worst) = results().min_by_key(|(_, result)| Reverse(result.level))?;
+    let results = || all.iter().filter_map(|one| Some((*one, one.result(check)?)));
+    let lag_ms = |one: &WorkerReadiness| {
+        one.readiness.loss.seconds.filter(|_| check == Check::Lag).map(|seconds| (seconds * 1_000.0) as i64)
+    };
+    let (WorkerReadiness { worker, .. }, worst) =
+        results().min_by_key(|(one, result)| Reverse((result.level, lag_ms(one))))?;
     let found = match results().filter(|(_, result)| result.level == worst.level).count() - 1 {
         0 => format!("{} (on {worker})", worst.found),
         more => format!("{} (on {worker}; the same level on {})", worst.found, counted(more, "other worker")),

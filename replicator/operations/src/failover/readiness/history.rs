@@ -32,13 +32,15 @@ pub(super) struct KeptHistory {
 
 impl KeptHistory {
     /// While the other workers' shards are unknown, a worker keeps the history of its `own`, for whichever worker runs them next.
-    pub(super) fn add(&mut self, whole: &Readiness, own: &Readiness) {
+    pub(super) fn add(&mut self, whole: &Readiness, own: &Readiness, has_all_shards: bool) {
         let (at_ms, loss) = (whole.evaluated_at_ms, &whole.loss);
-        self.samples.add(RpoSample {
-            at_ms,
-            seconds: loss.seconds.or(own.loss.seconds),
-            records: loss.records,
-        });
+        let sample = RpoSample { at_ms, seconds: loss.seconds.or(own.loss.seconds), records: loss.records };
+        if has_all_shards { self.samples.add(sample) } else { self.samples.add_partial(sample) }
+    }
+
+    /// When all older records were last known to be at the target.
+    pub(super) fn proven_at_ms(&self) -> Option<i64> {
+        self.samples.proven_at_ms()
     }
 
     pub(super) fn samples(&self, now_ms: i64) -> Vec<RpoSample> {

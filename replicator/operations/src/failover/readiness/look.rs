@@ -55,7 +55,12 @@ impl Looker {
         history::restore(context, id, kept);
         let scale = context.scale(flow);
         let clusters = &evaluations.clusters.scaled(scale);
-        let status = status_after_start(&context.status, flow, scale).await?;
+        let mut status = status_after_start(&context.status, flow, scale).await?;
+        if flow.paused {
+            // A worker without shards stays a standby, and nobody reports the shards of a paused flow.
+            let unowned = status.partitions.iter_mut().filter(|one| one.state == StateName::Standby);
+            unowned.for_each(|one| one.state = StateName::Paused);
+        }
         let copied = copied_topics(&status);
         let remote = remote_partitions(&status, flow);
         let (source, target) = (flow.source.as_str(), flow.target.as_str());

@@ -100,6 +100,10 @@ fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
     of.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn longest(one: Option<f64>, other: Option<f64>) -> Option<f64> {
+    one.into_iter().chain(other).reduce(f64::max)
+}
+
 impl Evaluations {
     pub(super) fn new(context: FailoverContext) -> Self {
         let clusters = Clusters::new(context.clone());
@@ -127,6 +131,23 @@ impl Evaluations {
         let mut others = worker_reports::read(&self.context, flow)?;
         others.is_whole &= self.checked(flow).is_some_and(|checked| self.is_current(&checked));
         Some(others)
+    }
+
+    /// For how long the shards that no worker reports may have stood still, if the flow's source is lost too.
+    pub fn unreported_seconds(&self, flow: &str) -> Option<f64> {
+        let seconds = self.seconds_since_proof(flow)?;
+        (!self.others_beside(&self.checked(flow)?)?.is_whole).then_some(seconds)
+    }
+
+    /// The RPO of the whole flow, given that of this daemon's `own` shards.
+    pub fn rpo_seconds(&self, flow: &str, own: Option<f64>) -> Option<f64> {
+        match self.checked(flow) {
+            Some(checked) if self.others_beside(&checked).is_some() => {
+                longest(Some(self.of_whole_flow(&checked).loss.seconds?), own)
+            }
+            None if self.other_workers(flow).is_some() => None,
+            _ => own,
+        }
     }
 
     /// Tells the other workers these facts about this worker's shards, and their readiness.
@@ -261,7 +282,8 @@ impl Evaluations {
         own.has_first_shard = !facts.is_synced_elsewhere;
         let checked = Checked { own, shards };
         let whole = self.of_whole_flow(&checked);
-        lock(&known.history).add(&whole, &checked.own.readiness);
+        let has_all_shards = self.others_beside(&checked).is_none_or(|others| others.is_whole);
+        lock(&known.history).add(&whole, &checked.own.readiness, has_all_shards);
         Some(checked)
     }
 
@@ -275,12 +297,32 @@ impl Evaluations {
         checked.shards == worker_reports::own_shards(&self.context, &checked.own.readiness.flow)
     }
 
+    /// What is known of the shards that a check has left out. `None` if it has left out none.
+    fn others_beside(&self, checked: &Checked) -> Option<OtherWorkers> {
+        let id = &checked.own.readiness.flow;
+        let Some(mut others) = worker_reports::read(&self.context, id) else {
+            // This daemon has taken the other shards over, but they have not started, or had not when it checked.
+            let runs = self.context.applied_flow(id).is_some_and(|flow| !flow.paused);
+            return (runs && checked.shards.is_partial()).then(OtherWorkers::default);
+        };
+        others.is_whole &= self.is_current(checked);
+        Some(others)
+    }
+
     fn of_whole_flow(&self, checked: &Checked) -> Readiness {
-        match worker_reports::read(&self.context, &checked.own.readiness.flow) {
-            Some(others) => {
-                checked.own.with_others(&others.readiness, others.is_whole && self.is_current(checked))
-            }
-            None => checked.own.readiness.clone(),
+        let Some(others) = self.others_beside(checked) else { return checked.own.readiness.clone() };
+        let mut whole = checked.own.with_others(&others.readiness, others.is_whole);
+        if !others.is_whole {
+            whole.loss.seconds = longest(whole.loss.seconds, self.seconds_since_proof(&whole.flow));
         }
+        whole
+    }
+
+    /// `None` while the source answers, because the lag can then still be measured.
+    fn seconds_since_proof(&self, id: &str) -> Option<f64> {
+        self.context.status.cluster_failure(&self.context.applied_flow(id)?.source)?;
+        let known = lock(&self.flows).get(id).cloned()?;
+        let proven_at_ms = lock(&known.history).proven_at_ms()?;
+        Some(unix_ms().saturating_sub(proven_at_ms).max(0) as f64 / 1_000.0)
     }
 }

@@ -1,6 +1,7 @@
-//! The worker at the source's site has no shards, but people send it their questions and moves all the same.
+//! Workers answer for shards that they do not run. The one at the source's site has none, but people send it their questions and moves all the same.
 
 use std::process::Command;
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -39,11 +40,42 @@ fn a_worker_without_shards_hides_no_failed_check_and_no_lost_site() -> Result<()
     workers[EAST].wait_answer("/v1/health", verdict("unprotected"))?;
 
     workers[WEST].change("PATCH", &flow, &json!({ "paused_topics": null }))?;
+    workers[EAST].wait_answer(&readiness, |found| found["is_ready"] == true)?;
+    workers[WEST].change("POST", &format!("{flow}/pause"), &json!({}))?;
+    workers[EAST].wait_answer(&readiness, names_pause)?;
+    workers[WEST].change("POST", &format!("{flow}/resume"), &json!({}))?;
     workers[EAST].operate(FLOW, "promote", &json!({ "force": true }))?;
     let count = |list: &Value| list["workers"].as_array().map(Vec::len);
     workers[WEST].wait_answer("/v1/workers", |list| count(list) == Some(4))?;
     east.kill()?;
     let list = workers[WEST].wait_answer("/v1/workers", |list| count(list) == Some(2))?;
     ensure!(list["errors"][0].as_str().is_some_and(|error| error.starts_with("target east: ")), "{list}");
+    Ok(())
+}
+
+#[test]
+fn the_loss_reaches_back_to_the_last_report_of_a_dead_worker() -> Result<()> {
+    let (world, east) = (World::enter(), Kafka::start(OURS)?);
+    // Nobody takes the dead worker's shards over before the source is lost too.
+    let west = Kafka::start_with(OURS, &["group.min.session.timeout.ms=90000"])?;
+    topic::create(&east, TOPIC, 12, &[])?;
+    let mut workers = start_at_sites(&world, (&east, &west), &["west", "west"])?;
+    let has_shards = |row: &Value| row["shares"].as_array().is_some_and(|shards| !shards.is_empty());
+    workers[0]
+        .wait_answer("/v1/workers", |list| [0, 1].iter().all(|index| has_shards(&list["workers"][index])))?;
+    let (rpo, shared_at_ms) =
+        (format!("/v1/flows/{FLOW}/rpo"), workers[0].get("/v1/health")?["evaluated_at_ms"].as_i64());
+    workers[0].wait_answer(&format!("/v1/flows/{FLOW}/readiness"), |found| {
+        found["evaluated_at_ms"].as_i64() > shared_at_ms && found["loss"]["records"] == 0
+    })?;
+
+    workers[1].kill()?;
+    let killed_at = Instant::now();
+    workers[0].wait_answer("/v1/health", |health| health["topic_sets"][0]["verdict"] == "unknown")?;
+    east.kill()?;
+    let reaches_back = |seconds: &Value| seconds.as_f64() >= Some(killed_at.elapsed().as_secs_f64() - 1.0);
+    workers[0]
+        .wait_answer("/v1/health", |health| reaches_back(&health["topic_sets"][0]["loss"]["seconds"]))?;
+    workers[0].wait_answer(&rpo, |rpo| reaches_back(&rpo["seconds"]))?;
     Ok(())
 }
