@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
-use strait_failover::group_round::{Commits, Reader, Round};
+use strait_failover::group_round::{Reader, Round};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
@@ -17,6 +16,7 @@ use strait_replicator_flow::flow::Direction::ToSource;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
+use super::group_commit::commit;
 use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
@@ -381,33 +381,4 @@ fn known_move(group: &GroupStatus) -> GroupMove {
         ),
         state => GroupMove::new(&group.id, state, group.reason.clone(), offsets),
     }
-}
-
-pub(super) async fn commit(cluster: &Cluster, alias: &str, commits: &Commits) -> Result<(), NotDone> {
-    if commits.is_empty() {
-        return Ok(());
-    }
-    let mut requests = BTreeMap::<String, CommittedOffsets>::new();
-    for (group, offsets) in commits {
-        let request = requests.entry(group.clone()).or_default();
-        for ((topic, partition), (offset, metadata)) in offsets.clone() {
-            request
-                .entry(topic)
-                .or_default()
-                .insert(partition, CommittedOffset { offset, leader_epoch: -1, metadata });
-        }
-    }
-    let answers = cluster
-        .group_committer()
-        .commit(&requests)
-        .await
-        .map_err(|error| NotDone::at_cluster(alias, &error))?;
-    for (group, answer) in answers {
-        let refusal =
-            answer.map_or_else(Some, |results| results.into_iter().find_map(|(_, result)| result.err()));
-        if let Some(error) = refusal {
-            return Err(NotDone::not_yet(format!("{alias} refuses the offsets of group {group}: {error}")));
-        }
-    }
-    Ok(())
 }

@@ -9,7 +9,7 @@ use strait_failover::report::Findings;
 use strait_replicator_flow::clock::unix_ms;
 use tokio::time::sleep;
 
-use super::group_sync::commit;
+use super::group_commit::commit;
 use super::outcome::NotDone;
 use super::progress::{Offsets, available_ends, listed};
 use super::steps::Steps;

@@ -29,6 +29,8 @@ mod export;
 mod findings;
 // What applications need at the side that opens.
 mod grants;
+// Committing the offsets of groups.
+mod group_commit;
 // What groups read again after a failover.
 mod group_counts;
 // Moving the offsets of groups.
