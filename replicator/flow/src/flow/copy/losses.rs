@@ -12,6 +12,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::list_offsets::ListOffsetsRequest;
 use tracing::warn;
 
+use super::pause::pause_if_failed;
 use super::{CopyTask, Event};
 use crate::configuration::{LossPolicies, OnLoss, OnRefused};
 use crate::partition_reader::{Leader, PartitionError, PartitionReader};
@@ -113,6 +114,7 @@ impl CopyTask {
         let (source, provenance) = (self.context.source.clone(), self.context.provenance.clone());
         self.events.push(Box::pin(async move {
             let log_range = log_range(&source, &[(name.topic.clone(), name.partition)]).await;
+            let log_range = pause_if_failed(log_range).await;
             // If the source's state topic cannot be read, the range is reported as lost.
             let was_padding = match log_range {
                 Ok((log_start, _)) if epoch_end.is_none() && log_start > fetch_offset => provenance

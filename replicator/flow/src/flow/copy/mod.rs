@@ -36,6 +36,8 @@ mod offset_syncs;
 mod open_transactions;
 // One copied partition.
 mod partition;
+// The pause after a failed request.
+mod pause;
 // Extra connections to far brokers.
 mod pool;
 // Produce requests and their responses.

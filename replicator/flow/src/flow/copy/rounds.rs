@@ -2,12 +2,12 @@
 //! because the broker closes it when it refuses a batch.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
 use strait_replicator_core::copy::{RequestRoom, RoundOutcome, RoundRoom};
 use strait_wire::error_code::ErrorCode;
 
+use super::pause::pause_if_failed;
 use super::request_size::largest_batch;
 use super::{CopyTask, Event, counting};
 use crate::clock::unix_ms;
@@ -18,7 +18,6 @@ use crate::status::SentBatch;
 const MOST_FILLERS: i64 = 500_000;
 /// A marker costs the broker as much as this many fillers.
 const FILLERS_PER_MARKER: i64 = 50;
-const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
 
 /// The rounds at one broker.
 #[derive(Default)]
@@ -52,10 +51,7 @@ impl CopyTask {
                 side.rounds.is_busy = true;
                 self.events.push(Box::pin(async move {
                     let opened = Connection::open(target.config(), &address).await;
-                    if opened.is_err() {
-                        tokio::time::sleep(RECONNECT_PAUSE).await;
-                    }
-                    Event::RoundConnected(id, opened)
+                    Event::RoundConnected(id, pause_if_failed(opened).await)
                 }));
             }
         }

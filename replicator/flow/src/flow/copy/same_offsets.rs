@@ -2,17 +2,17 @@
 //! log cleaner to remove copies, and reports late records.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use strait_client::ClientError;
 use strait_replicator_core::copy::{Abilities, AtTarget, PartitionState, SameOffsetRules, StateName};
 use strait_replicator_core::shares::Shard;
 use strait_wire::batch::Compression;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tracing::{debug, error, info};
 
 use super::losses::stored_record;
 use super::partition::CopiedPartition;
+use super::pause::pause_if_failed;
 use super::{CopyTask, Event};
 use crate::configuration::{Flow, GapPadding};
 use crate::flow::same_offsets::{probe, roll_segment, scratch_topic};
@@ -21,8 +21,6 @@ use crate::status::{PartitionStatus, SameOffsetsStatus};
 
 /// Ticks between two probes while a partition lacks an ability.
 const PROBE_TICKS: u64 = 150;
-/// The pause after a probe that did not reach the target.
-const AFTER_FAILED_PROBE: Duration = Duration::from_secs(1);
 /// Ticks between two looks for copies at the target.
 const COPIES_TICKS: u64 = 30;
 /// Ticks between two attempts to roll the segment with the last copy. The broker logs each one as a refused batch.
@@ -72,10 +70,7 @@ impl CopyTask {
             let (factor, codec) = (flow.replication_factor, padding_codec(flow));
             self.events.push(Box::pin(async move {
                 let probed = probe(&target, &topic, factor, codec).await;
-                if probed.is_err() {
-                    sleep(AFTER_FAILED_PROBE).await;
-                }
-                Event::Probed(probed)
+                Event::Probed(pause_if_failed(probed).await)
             }));
         }
         if self.is_due(COPIES_TICKS) && !self.same_offsets.is_looking_for_copies {

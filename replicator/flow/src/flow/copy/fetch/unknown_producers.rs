@@ -11,6 +11,7 @@ use strait_wire::ids::Uuid;
 use tracing::error;
 
 use crate::flow::assignment::End;
+use crate::flow::copy::pause::pause_if_failed;
 use crate::flow::copy::{CopyTask, Event};
 use crate::flow::provenance::{Classified, Unclassified};
 use crate::state_topic::StateError;
@@ -88,8 +89,10 @@ impl CopyTask {
                 .extend(producers);
         }
         let provenance = self.context.provenance.clone();
-        self.events
-            .push(Box::pin(async move { Event::Classified(provenance.lock().await.classify(&asked).await) }));
+        self.events.push(Box::pin(async move {
+            let classified = provenance.lock().await.classify(&asked).await;
+            Event::Classified(pause_if_failed(classified).await)
+        }));
     }
 
     pub(in crate::flow::copy) fn on_classified(&mut self, result: Result<Classified, StateError>) {
