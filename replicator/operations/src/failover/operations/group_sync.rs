@@ -30,6 +30,8 @@ use crate::failover::records::first_in;
 
 /// How long an operation waits for facts about groups that it can do without.
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);
+/// Clients wait while a failover rewinds groups, so even a large flow gets no more time for it.
+const LONGEST_REWIND: Duration = Duration::from_secs(10);
 /// A group that is further behind than this is taken to have records left, without a look at the log.
 const MOST_MARKERS: i64 = 1_000;
 
@@ -273,9 +275,10 @@ impl Steps {
         });
         let (target, alias) = (self.cluster(Side::Target).await?, self.alias(Side::Target)?);
         commit(&target, &alias, &rewinds::to_commit(self, &groups).await?).await?;
-        let rewound = timeout(KNOWN_LIMIT, lost_offsets::rewind_at_target(self, findings)).await;
+        let limit = self.scale().apply(KNOWN_LIMIT).min(LONGEST_REWIND);
+        let rewound = timeout(limit, lost_offsets::rewind_at_target(self, findings)).await;
         if let Err(error) = rewound.map_err(NotDone::not_yet).flatten() {
-            findings.note(format!(
+            findings.note_gap(format!(
                 "Strait could not check whether the offsets of groups lie within the logs of {alias}: {error}"
             ));
         }
