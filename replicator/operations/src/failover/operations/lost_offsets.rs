@@ -1,13 +1,11 @@
 //! Rewinds the groups whose offsets name records that a cluster has lost. They would skip the records that take those offsets.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use strait_failover::group_round::rewind;
 use strait_failover::operation::Side;
 use strait_failover::report::Findings;
 use strait_replicator_flow::clock::unix_ms;
-use tokio::time::sleep;
 
 use super::group_commit::commit;
 use super::outcome::NotDone;
@@ -16,7 +14,6 @@ use super::steps::Steps;
 
 /// A broker that returns still lists the members that its groups had, until their sessions end. Kafka's default timeout is 45 s.
 const SESSION_LIMIT_MS: i64 = 60_000;
-const MEMBERS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Rewinds the groups of a source that has returned. A move back replaces only the offsets that a group also has at the target.
 pub(super) async fn rewind_at_source(
@@ -28,12 +25,10 @@ pub(super) async fn rewind_at_source(
     let (commits, active) = rewind(steps.readers_at(Side::Source).await?, intact_until);
     commit(&steps.cluster(Side::Source).await?, &alias, &commits).await?;
     if !active.is_empty() && unix_ms() < steps.asked.started_at_ms + SESSION_LIMIT_MS {
-        sleep(MEMBERS_INTERVAL).await;
-        let reason = format!(
+        return Err(NotDone::until_timeout(format!(
             "groups have read records that {alias} has lost, and can be rewound only when their members have left it: {}",
             listed(&active)
-        );
-        return Err(NotDone::not_yet(reason).at(unix_ms()));
+        )));
     }
     note_active(&alias, active, findings);
     Ok(())

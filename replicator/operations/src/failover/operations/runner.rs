@@ -23,6 +23,8 @@ use crate::failover::hooks::{self, HookEvent};
 
 /// Between attempts of a step, and between looks for a request to abort.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Between attempts of a step that waits for a timeout of a broker.
+const TIMEOUT_INTERVAL: Duration = Duration::from_secs(1);
 /// An attempt that has begun may finish this long after the deadline.
 const GRACE: Duration = Duration::from_secs(10);
 /// The limit for one attempt of a step that reads records of every partition, and cannot report progress meanwhile.
@@ -196,13 +198,13 @@ impl Runner {
             if self.findings != found_before {
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
             }
-            let NotDone { reason, progress, is_lasting } = match tried {
+            let NotDone { reason, progress, is_lasting, awaits_timeout } = match tried {
                 Ok(Ok(done)) => return Ok(Attempts::Done(done)),
                 Ok(Err(not_done)) => not_done,
                 Err(because) => return Ok(Attempts::AbortAsked(because)),
             };
-            if progress > reached {
-                (reached, progressed_at) = (progress, Instant::now());
+            if progress > reached || awaits_timeout {
+                (reached, progressed_at) = (progress.max(reached), Instant::now());
             }
             if is_lasting || progressed_at.elapsed() >= limit {
                 return Ok(Attempts::Over(reason));
@@ -211,7 +213,7 @@ impl Runner {
                 self.operation.waits_for = reason;
                 self.keep(lease).await?;
             }
-            sleep(pause).await;
+            sleep(if awaits_timeout { pause.max(TIMEOUT_INTERVAL) } else { pause }).await;
         }
     }
 
