@@ -142,8 +142,8 @@ impl Evaluations {
     /// The RPO of the whole flow, given that of this daemon's `own` shards.
     pub fn rpo_seconds(&self, flow: &str, own: Option<f64>) -> Option<f64> {
         match self.checked(flow) {
-            Some(checked) if self.others_beside(&checked).is_some() => {
-                longest(Some(self.of_whole_flow(&checked).loss.seconds?), own)
+            Some(checked) if let Some(others) = self.others_beside(&checked) => {
+                longest(Some(self.combined(&checked, &others).loss.seconds?), own)
             }
             None if self.other_workers(flow).is_some() => None,
             _ => own,
@@ -281,8 +281,10 @@ impl Evaluations {
         own.has_partitions = facts.copy.has_application_topics && self.context.status.has_partitions(id);
         own.has_first_shard = !facts.is_synced_elsewhere;
         let checked = Checked { own, shards };
-        let whole = self.of_whole_flow(&checked);
-        let has_all_shards = self.others_beside(&checked).is_none_or(|others| others.is_whole);
+        let (whole, has_all_shards) = match self.others_beside(&checked) {
+            Some(others) => (self.combined(&checked, &others), others.is_whole),
+            None => (checked.own.readiness.clone(), true),
+        };
         lock(&known.history).add(&whole, &checked.own.readiness, has_all_shards);
         Some(checked)
     }
@@ -310,7 +312,11 @@ impl Evaluations {
     }
 
     fn of_whole_flow(&self, checked: &Checked) -> Readiness {
-        let Some(others) = self.others_beside(checked) else { return checked.own.readiness.clone() };
+        let others = self.others_beside(checked);
+        others.map_or_else(|| checked.own.readiness.clone(), |others| self.combined(checked, &others))
+    }
+
+    fn combined(&self, checked: &Checked, others: &OtherWorkers) -> Readiness {
         let mut whole = checked.own.with_others(&others.readiness, others.is_whole);
         if !others.is_whole {
             whole.loss.seconds = longest(whole.loss.seconds, self.seconds_since_proof(&whole.flow));
