@@ -42,6 +42,8 @@ pub mod permissions;
 pub mod report;
 // What a returning source has lost.
 pub mod repair;
+// The search for it in both logs.
+pub mod damage_search;
 // The lost records whose keys have newer values there.
 pub mod outdated_values;
 // Which cluster has which offsets of that source.

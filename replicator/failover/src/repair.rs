@@ -107,16 +107,6 @@ impl SourceSurvey {
     }
 }
 
-/// The offsets of the target that a refill passes although the source lacks them. `skipped` lies between the opposite flow's position and
-/// the refill, `first_unsent` is the target's first own record there, and `next_copy` the first copy after that record.
-pub fn passed_by_refill(
-    skipped: Range<i64>,
-    first_unsent: i64,
-    next_copy: Option<i64>,
-) -> Option<Range<i64>> {
-    next_copy.filter(|at| (first_unsent + 1..skipped.end).contains(at)).map(|at| first_unsent..at)
-}
-
 /// What the metadata says about a partition from which the flow has copied.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
@@ -463,13 +453,6 @@ mod tests {
             (SourceSurvey { were_moved_topics_deleted: true, keeps_any_topic: true, ..nothing }, false),
         ] {
             assert_eq!(survey.is_rebuilt(), is_rebuilt, "{survey:?}");
-        }
-    }
-
-    #[test]
-    fn a_refill_passes_only_the_unsent_records_before_a_kept_copy() {
-        for (next_copy, passed) in [(Some(7), Some(4..7)), (Some(4), None), (Some(10), None), (None, None)] {
-            assert_eq!(passed_by_refill(2..10, 4, next_copy), passed, "{next_copy:?}");
         }
     }
 }

@@ -17,8 +17,8 @@ mod clients_moved;
 mod closed_side;
 // Waiting for the copy, and comparing it.
 mod copying;
-// The first record that a source has lost.
-mod damage_search;
+// Both logs, as the search for damage reads them.
+mod compared_logs;
 // Topics that were deleted at one side.
 mod deleted_topics;
 // What a drill adds to an operation.

@@ -4,8 +4,9 @@
 //! source from the target. The flow then continues at the first offset that the source had lost.
 
 use strait_client::IsolationLevel;
+use strait_failover::damage_search::Finding;
 use strait_failover::operation::{Direction, Side};
-use strait_failover::repair::{Damage, Need, Repair, SourceSurvey, Survey};
+use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::StateName;
@@ -14,7 +15,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::partition_reader::ReadAhead;
 use strait_replicator_flow::state_topic::Isolation;
 
-use super::damage_search::Search;
+use super::compared_logs::ComparedLogs;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_positions, position_at, read_each};
@@ -66,9 +67,9 @@ impl Steps {
         {
             return Ok(Some(repair));
         }
-        let search = &Search::open(self, leg, &ends).await?;
+        let logs = &ComparedLogs::open(self, leg, &ends).await?;
         let Comparison { is_rebuilt, damages, lost_at_target } =
-            self.compare_source(leg, search, &ends).await?;
+            self.compare_source(leg, logs, &ends).await?;
         if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
             findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
         }
@@ -76,7 +77,7 @@ impl Steps {
             return Ok(None);
         };
         if !is_rebuilt && self.context.control.has_derived_flow(&leg.flow) {
-            self.report_passed(search, leg, &repair, findings).await?;
+            self.report_passed(logs, leg, &repair, findings).await?;
         }
         if is_rebuilt && self.switch_point()?.is_unplanned {
             // The topics of a cluster that has lost its data looked deleted.
@@ -90,13 +91,17 @@ impl Steps {
     pub(super) async fn is_source_intact(&self) -> Result<bool, NotDone> {
         let leg = &self.leg(Direction::Forward).await?;
         let ends = &leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
-        Ok(self.compare_source(leg, &Search::open(self, leg, ends).await?, ends).await?.damages.is_empty())
+        Ok(self
+            .compare_source(leg, &ComparedLogs::open(self, leg, ends).await?, ends)
+            .await?
+            .damages
+            .is_empty())
     }
 
     async fn compare_source(
         &self,
         leg: &Leg,
-        search: &Search<'_>,
+        logs: &ComparedLogs<'_>,
         ends: &Offsets,
     ) -> Result<Comparison, NotDone> {
         let (metadata, copied) = (leg.source.metadata().await, self.copied_by(&leg.flow).await?);
@@ -119,21 +124,16 @@ impl Steps {
         let recreated = &self.recreated_topics().await?;
         let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
         for some in positions.chunks(ReadAhead::PARTITIONS) {
-            let beyond = &if is_rebuilt { Offsets::new() } else { search.read_ahead(some).await };
+            let beyond = &if is_rebuilt { Offsets::new() } else { logs.read_ahead(some).await };
             let searched = read_each(some.to_vec(), |(place, position)| async move {
                 let mut survey = Survey::default();
                 (survey.is_same_topic, survey.end) =
                     (is_intact(&place, &position), ends.get(&place).copied());
                 survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
-                let need = survey.need(is_rebuilt);
-                let Some(damage) =
-                    search.damage(&place, &position, need, beyond.get(&place).copied()).await?
-                else {
-                    return Ok(None);
-                };
-                let is_of_target =
-                    need != Need::Everything && search.is_loss_of_target(&place, &position, damage).await?;
-                Ok(Some((place, damage, is_of_target.then_some(position.source_offset - 1))))
+                let finding = logs
+                    .examine(&place, &position, survey.need(is_rebuilt), beyond.get(&place).copied())
+                    .await?;
+                Ok((finding != Finding::Intact).then_some((place, finding, position.source_offset)))
             })
             .await;
             leg.source_ahead.clear();
@@ -141,10 +141,18 @@ impl Steps {
             found.extend(searched?);
         }
         let (mut damages, mut lost_at_target) = (Vec::new(), Vec::new());
-        for (place, damage, last_lost_at_target) in found.into_iter().flatten() {
-            match last_lost_at_target {
-                Some(last) => lost_at_target.push((place, 0, last)),
-                None => damages.push((place, damage)),
+        for (place, finding, position) in found.into_iter().flatten() {
+            match finding {
+                Finding::Intact => {}
+                Finding::Damaged(damage) => damages.push((place, damage)),
+                Finding::LostAtTarget => lost_at_target.push((place, 0, position - 1)),
+                Finding::Unmapped { lost_from } => {
+                    return Err(NotDone::lasting(format!(
+                        "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
+                         to restore it completely, rebuild the source and run `strait failover reverse` again",
+                        place.0, place.1
+                    )));
+                }
             }
         }
         Ok(Comparison { is_rebuilt, damages, lost_at_target })
@@ -153,7 +161,7 @@ impl Steps {
     /// Enters the records into the ledger of the opposite flow that its refill will pass.
     async fn report_passed(
         &self,
-        search: &Search<'_>,
+        logs: &ComparedLogs<'_>,
         leg: &Leg,
         repair: &Repair,
         findings: &mut Findings,
@@ -163,7 +171,7 @@ impl Steps {
         let passed = read_each(Vec::from_iter(repair.places()), |(place, damage)| async move {
             let remote = (leg.remote_topic(&place.0), place.1);
             let Some(position) = positions.get(&remote) else { return Ok(None) };
-            let offsets = search.passed_by_refill(&place, position.source_offset, damage).await?;
+            let offsets = logs.passed_by_refill(&place, position.source_offset, damage).await?;
             Ok(offsets.map(|offsets| (remote, offsets.start, offsets.end - 1)))
         });
         let passed = Vec::from_iter(passed.await?.into_iter().flatten());

@@ -5,13 +5,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use strait_client::{ClientError, ConnectionError, IsolationLevel};
+use strait_failover::damage_search::Passage;
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
-use super::damage_search::pass;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_each, read_from, starts_at};
@@ -175,8 +175,11 @@ async fn copied_until(
     let passed = read_each(beyond, |(place, beyond)| async move {
         let (reader, offset) =
             (leg.copied_reader(&place).committed().without(producers.clone()), stored[&place]);
-        let (_, next) = pass(&reader, starts.get(&place).copied().unwrap_or(offset), offset, beyond).await?;
-        Ok((place, next))
+        let mut passage = Passage::new(starts.get(&place).copied().unwrap_or(offset), offset, beyond);
+        if !passage.is_complete() {
+            read_from(&reader, passage.next_offset(), |record| passage.pass(&record)).await?;
+        }
+        Ok((place, passage.next_offset()))
     })
     .await?;
     positions.extend(passed);
