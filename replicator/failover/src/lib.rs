@@ -26,6 +26,8 @@ pub mod topic_set;
 pub mod returning_topics;
 // Which offsets a move commits for each group.
 pub mod group_round;
+// What groups have read again or skipped in a failover.
+pub mod group_counts;
 // Where a group continues if no offset map covers its offset.
 pub mod unread_search;
 // The topic names of the flow that copies back.

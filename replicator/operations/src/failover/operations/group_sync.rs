@@ -369,7 +369,7 @@ impl Translation {
 }
 
 /// The index of each group's move.
-pub(super) fn indexes_of(moves: &[GroupMove]) -> BTreeMap<String, usize> {
+fn indexes_of(moves: &[GroupMove]) -> BTreeMap<String, usize> {
     moves.iter().enumerate().map(|(index, moved)| (moved.group.clone(), index)).collect()
 }
 
