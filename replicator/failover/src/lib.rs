@@ -20,6 +20,8 @@ pub mod admission;
 pub mod duty;
 // What moves have made of a flow.
 pub mod role;
+// What an operation does with a flow that stops or begins to copy.
+pub mod copy_turn;
 // The topics that move, or that have moved.
 pub mod topic_set;
 // The topics that fail over along a way back.

@@ -185,6 +185,11 @@ impl Operation {
             && (running.kind != self.kind || running.flow != self.flow)
     }
 
+    /// Whether it moves only some topics of the flow, unless these are the last ones to leave the source.
+    pub fn is_partial(&self) -> bool {
+        !self.topics.is_empty() || self.already_returned.is_some() && self.kind.leaves() == Side::Target
+    }
+
     /// The topics whose clients it moves.
     pub fn moving(&self) -> TopicSet {
         match (&self.already_returned, self.kind.leaves()) {

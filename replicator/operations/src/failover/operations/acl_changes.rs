@@ -64,7 +64,7 @@ pub(super) async fn note_arrival(
 ) -> Result<(), NotDone> {
     let (flow, alias, control) = (steps.flow()?, steps.alias(side)?, &steps.context.control);
     let has_other_topics =
-        steps.asked.others_at_target() != TopicSet::NONE || side == Side::Source && steps.is_partial();
+        steps.asked.others_at_target() != TopicSet::NONE || side == Side::Source && steps.asked.is_partial();
     if let Some(earlier) = at_arrival(control, &alias, &flow).ok().flatten().filter(|_| has_other_topics) {
         let mut arriving = BTreeSet::from_iter(steps.topics_at(side).await?);
         let copied = steps.copied_by(&flow).await?;
@@ -81,7 +81,7 @@ pub(super) async fn note_arrival(
     }
 
     let inbound = if side == Side::Target { flow.id() } else { flow.reversed().id() };
-    if control.has_document(&inbound, FOR_FAILOVER) && !steps.is_partial() {
+    if control.has_document(&inbound, FOR_FAILOVER) && !steps.asked.is_partial() {
         control.remove_document(&inbound, FOR_FAILOVER).await.map_err(NotDone::not_yet)?;
     }
     control
@@ -252,7 +252,7 @@ pub(super) async fn reconcile(
     findings: &mut Findings,
 ) -> Result<Reconciliation, NotDone> {
     let Some(mut changes) = changes(steps)? else { return Ok(Reconciliation::default()) };
-    if steps.asked.kind == OperationKind::Failover && steps.is_partial() {
+    if steps.asked.kind == OperationKind::Failover && steps.asked.is_partial() {
         // The stored changes also cover the topics that stay.
         let moving = BTreeSet::from_iter(steps.topics_at(Side::Target).await?);
         for acls in [&mut changes.added, &mut changes.removed] {

@@ -44,7 +44,7 @@ impl CreatedAcls {
         let mut made =
             BTreeSet::from_iter(created_for(&*known.read_open(&state).await.map_err(failed)?, &id).cloned());
         // An abort must not open the source for the topics that had moved before.
-        if steps.is_partial()
+        if steps.asked.is_partial()
             || side == Side::Source
                 && !steps.asked.already_moved.is_empty()
                 && steps.asked.kind == OperationKind::Promote

@@ -67,7 +67,8 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
         known.extend(opened.into_iter().flat_map(|point| point.ends.into_keys()));
         let listed = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
         // A cluster that has none of its topics left has lost its data.
-        let is_intact = steps.is_partial() || known.iter().any(|topic| listed.topics.contains_key(topic));
+        let is_intact =
+            steps.asked.is_partial() || known.iter().any(|topic| listed.topics.contains_key(topic));
         known.retain(|topic| is_intact && !listed.topics.contains_key(topic));
         known
     };

@@ -170,7 +170,7 @@ impl Steps {
         permissions: Vec<WritePermission>,
     ) -> Result<BTreeSet<TopicAcl>, NotDone> {
         let permissions = permissions.into_iter().map(WritePermission::acl).collect();
-        if !self.is_partial() {
+        if !self.asked.is_partial() {
             return Ok(permissions);
         }
         // A prefix would also open the topics that stay.
@@ -210,7 +210,7 @@ impl Steps {
                 } else {
                     let (write_permissions, needs) =
                         read_at_source(&self.context, &self.leg(leaves.outgoing()).await?).await?;
-                    if leaves == Side::Source && !self.is_partial() {
+                    if leaves == Side::Source && !self.asked.is_partial() {
                         // A failover that replaces this operation must not grant a right that was revoked just before it.
                         self.store(WITHHELD, &write_permissions).await?;
                     }

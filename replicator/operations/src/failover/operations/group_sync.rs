@@ -263,7 +263,7 @@ impl Steps {
             }
             None => None,
         };
-        let is_moved = |topic: &str| !self.is_partial() || self.asked.topics.contains(topic);
+        let is_moved = |topic: &str| !self.asked.is_partial() || self.asked.topics.contains(topic);
         let mut groups = known.clone().unwrap_or_default();
         for group in &mut groups {
             group.partitions.retain(|partition| is_moved(&partition.topic));

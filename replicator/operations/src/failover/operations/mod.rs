@@ -65,6 +65,8 @@ mod outcome;
 mod perform;
 // The dry run.
 mod plan;
+// Work on a flow before it copies from the active cluster.
+mod preparation;
 // Producer ids that must not be handed out twice.
 mod producer_ids;
 // How far a flow has copied, and where its source ends.

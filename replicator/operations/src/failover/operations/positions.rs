@@ -7,7 +7,6 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Side, Step};
 use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
-use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::flow::reopened_record;
@@ -27,11 +26,11 @@ impl Steps {
     /// Gives the reverse flow its first positions: where the copy ended, or where the source has to be refilled.
     pub(super) async fn position_reverse(
         &self,
-        way_back: &WayBack,
+        is_inverse: bool,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let repair = self.pending_repair()?.filter(|repair| !repair.is_refill_begun);
-        if *way_back != WayBack::Inverse {
+        if !is_inverse {
             let Some(repair) = repair else { return Ok(()) };
             findings.note_gap(
                 "Strait does not restore lost records between clusters that replicate in both \

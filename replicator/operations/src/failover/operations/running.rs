@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use serde_json::{Map, json};
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
+use strait_failover::copy_turn::{RestingFlow, ReverseStop};
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_failover::role::Role;
 use strait_failover::topic_set::TopicSet;
@@ -20,12 +21,10 @@ use tokio::time::{Instant, sleep};
 use super::age_limits;
 use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
+use super::preparation::{self, Starting};
 use super::progress::{Leg, remote_names};
-use super::repair::is_source_rebuilt;
-use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::waiting::Waiting;
-use super::{deleted_topics, settle};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
 
@@ -142,18 +141,11 @@ impl Steps {
             self.restore(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
-                self.finish_repair().await?;
-                settle::record_dropped(self, findings).await?;
-                deleted_topics::forget_positions(&self.leg(Direction::Forward).await?).await?;
-                age_limits::lift(self, Side::Target, findings).await?;
-                self.position_new_partitions().await?;
-                self.position_recreated_topics(findings).await?;
-                pass_returned(self, Direction::Forward, findings).await?;
-                self.note_reopened(Direction::Forward).await?;
-                self.carry_shifts_back().await
+                preparation::prepare(self, Starting::Flow, findings).await?;
+                age_limits::lift(self, Side::Target, findings).await
             };
             self.start_forward(prepare).await?;
-            if self.is_partial() {
+            if self.asked.is_partial() {
                 // The stored permissions cover only the topics that the flow has copied until now.
                 let (source, target) = (self.cluster(Side::Source).await?, self.cluster(Side::Target).await?);
                 grants::store_for_failover(
@@ -199,32 +191,27 @@ impl Steps {
         let Some(reverse) = self.context.applied_flow(&id) else {
             return unchanged("there is no reverse flow");
         };
-        let is_failback = operation.kind == OperationKind::Failback;
-        if self.is_partial()
-            && operation.kind == OperationKind::Promote
-            && operation.others_at_target() == TopicSet::NONE
-        {
-            // The reverse flow is about to be narrowed to the moving topics, and a repair needs the names of all.
-            self.halt(&reverse).await?;
-            self.finish_repair_of(&id, &TopicSet::ALL).await?;
-        }
-        if self.is_partial()
-            && operation.state == OperationState::Running
-            && operation.others_at_target() != TopicSet::NONE
-        {
-            if is_failback {
-                self.start_reverse(&narrowed(self.configured_flow()?, &operation.others_at_target()), None)
-                    .await?;
-            }
-            return unchanged(format!("{id} keeps copying the other topics that have moved"));
-        }
         let is_two_way = self.context.flow_of_file(&id).is_some_and(|flow| !flow.paused)
             && !self.context.control.has_derived_flow(&reverse);
-        if is_failback && is_two_way {
-            return unchanged(format!("the reverse flow {id} keeps running as configured"));
+        match ReverseStop::of(operation, is_two_way) {
+            stop @ (ReverseStop::Hold | ReverseStop::HoldAndRepair) => {
+                self.halt(&reverse).await?;
+                if stop == ReverseStop::HoldAndRepair {
+                    self.finish_repair_of(&id, &TopicSet::ALL).await?;
+                }
+                Ok(Done { found: format!("{id} is paused"), has_changed: operation.reverse_ran })
+            }
+            stop @ (ReverseStop::KeepOthers | ReverseStop::Narrow) => {
+                if stop == ReverseStop::Narrow {
+                    let others = narrowed(self.configured_flow()?, &operation.others_at_target());
+                    self.start_reverse(&others, None).await?;
+                }
+                unchanged(format!("{id} keeps copying the other topics that have moved"))
+            }
+            ReverseStop::KeepAsConfigured => {
+                unchanged(format!("the reverse flow {id} keeps running as configured"))
+            }
         }
-        self.halt(&reverse).await?;
-        Ok(Done { found: format!("{id} is paused"), has_changed: operation.reverse_ran })
     }
 
     pub(super) async fn run_reverse(&self, operation: &Operation, findings: &mut Findings) -> Tried {
@@ -310,40 +297,26 @@ impl Steps {
         let role = control.role(&id);
         let changed = control.flow(&id).map(|desired| desired.changed).unwrap_or_default();
         let corrections = reverse.corrections(|key| changed.contains_key(key));
-        let must_refill = self.pending_repair()?.is_some_and(|repair| !repair.is_refill_begun);
+        let (repair, mut resting) = (self.pending_repair()?, RestingFlow::default());
+        (resting.exists, resting.is_held, resting.has_unsent) =
+            (existing.is_some(), role.is_held, role.has_unsent);
+        resting.is_inverse = *way_back == WayBack::Inverse;
+        resting.shares_repair = self.asked.is_partial() && !self.splits_way_back();
+        resting.is_target_damaged = repair.is_some();
+        resting.is_target_rebuilt = repair.as_ref().is_some_and(|repair| repair.is_rebuilt);
+        resting.must_refill = repair.is_some_and(|repair| !repair.is_refill_begun);
         if let Some(existing) = existing {
             let is_current = role.derived == derived
                 && corrections.is_empty()
-                && !must_refill
-                && !(findings.is_some()
-                    && *way_back == WayBack::Inverse
-                    && self.reverse_lacks_positions().await?);
+                && !resting.must_refill
+                && !(findings.is_some() && resting.is_inverse && self.reverse_lacks_positions().await?);
             if is_current && !existing.paused && self.copies_all_but(existing, &staying) {
                 return Ok(());
             }
             self.halt(existing).await?;
         }
         if let Some(findings) = findings.as_deref_mut() {
-            if existing.is_some() && !must_refill && (!self.is_partial() || self.splits_way_back()) {
-                self.finish_repair_of(&id, &staying.clone().complement()).await?;
-            }
-            if existing.is_some() && self.pending_repair()?.is_none() {
-                deleted_topics::forget_positions(&self.leg(Direction::Back).await?).await?;
-            }
-            self.position_reverse(way_back, findings).await?;
-            if role.has_unsent {
-                settle::skip_outdated_back(self, must_refill, findings).await?;
-            }
-            let is_emptied = is_source_rebuilt(&self.context, &self.id)?;
-            if (!role.has_unsent || is_emptied) && (existing.is_none() || role.is_held) {
-                self.note_reopened(Direction::Back).await?;
-            }
-            if existing.is_some() {
-                pass_returned(self, Direction::Back, findings).await?;
-            }
-            if role.has_unsent && !must_refill && *way_back == WayBack::Inverse {
-                self.pass_expired_jump().await?;
-            }
+            preparation::prepare(self, Starting::Reverse { resting, staying: &staying }, findings).await?;
         }
         if !corrections.is_empty() {
             self.edit(&id, Edit::Change(corrections)).await?;

@@ -161,7 +161,7 @@ impl Steps {
         let closed = within(
             self.step_timeout(),
             &pair,
-            schema_registry::close(&pair, &self.asked.id, self.is_partial()),
+            schema_registry::close(&pair, &self.asked.id, self.asked.is_partial()),
         )
         .await?;
         let found = match closed {

@@ -78,12 +78,6 @@ impl Steps {
         Self { identified: [(); 2].map(OnceCell::from), ..Self::new(context, &reverse) }
     }
 
-    /// Whether the operation moves only some topics of the flow, unless these are the last ones to leave the source.
-    pub(super) fn is_partial(&self) -> bool {
-        !self.asked.topics.is_empty()
-            || self.asked.already_returned.is_some() && self.asked.kind.leaves() == Side::Target
-    }
-
     /// Whether the groups of a failover's topics were at the target before it began. If only single topics had moved to its source, the
     /// record of the pair speaks of the other topics.
     pub(super) fn have_groups_arrived(&self) -> Result<bool, NotDone> {
@@ -112,7 +106,7 @@ impl Steps {
     pub(super) fn flow(&self) -> Result<Flow, NotDone> {
         let flow = self.configured_flow()?;
         Ok(match self.asked.kind.leaves() {
-            Side::Source if !self.is_partial() => match self.context.control.role(&self.id).split() {
+            Side::Source if !self.asked.is_partial() => match self.context.control.role(&self.id).split() {
                 Some(moved) if moved.is_open_ended() => narrowed(flow, &moved.complement()),
                 _ => flow,
             },
@@ -131,7 +125,7 @@ impl Steps {
 
     /// Whether the operation belongs to a way back and leaves some topics at its source.
     pub(super) fn splits_way_back(&self) -> bool {
-        self.is_partial() && self.context.control.is_derived(&self.id)
+        self.asked.is_partial() && self.context.control.is_derived(&self.id)
     }
 
     /// The topics that the operation moves, by their names at the target.
