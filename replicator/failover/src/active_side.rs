@@ -209,6 +209,25 @@ impl ActiveRecord {
         }
     }
 
+    /// The same at this moment, or for the whole flow if no topic is named. The record has only where topics are between operations, while
+    /// producers and consumers move at different steps of the `running` one.
+    pub fn sides_now(&self, topic: Option<&str>, running: Option<&Operation>) -> (Option<Side>, Side) {
+        // The last record of a reverse can be in the terms of the opposite flow, and is stored before that reverse has ended.
+        let running =
+            running.filter(|operation| operation.id == self.operation && operation.flow == self.flow());
+        let (writes, groups) = match (topic, running) {
+            (Some(topic), Some(operation)) => operation.sides_of(topic),
+            (Some(topic), None) => self.sides_of(topic),
+            (None, _) => (self.writes, self.groups),
+        };
+        let is_closed = |side: Side, operation: &Operation| {
+            let moving = operation.moving();
+            topic.map_or(moving.is_open_ended(), |topic| moving.contains(topic))
+                && operation.is_yet_to_open(side)
+        };
+        (writes.filter(|side| running.is_none_or(|operation| !is_closed(*side, operation))), groups)
+    }
+
     /// Whether both records say the same, whatever their generations.
     pub fn agrees_with(&self, other: &Self) -> bool {
         *self == Self { generation: self.generation, ..other.clone() }
@@ -492,6 +511,36 @@ mod tests {
                     (Some(cluster), cluster)
                 );
             }
+        }
+    }
+
+    #[test]
+    fn producers_and_consumers_follow_the_steps_of_a_running_move() {
+        let (source, target) = (Side::Source, Side::Target);
+        for (until, expected) in [
+            (Step::CloseSource, (Some(source), source)),
+            (Step::Drain, (None, source)),
+            (Step::SyncGroups, (Some(target), source)),
+            (Step::AwaitGroups, (Some(target), target)),
+        ] {
+            let promote = Operation { topics: ["a".to_owned()].into(), ..begun(OperationKind::Promote, 1) };
+            let promote = advanced(promote, Some(until));
+            let record = ActiveRecord::of(&promote, ENDS, None);
+            assert_eq!(record.sides_now(Some("a"), Some(&promote)), expected, "{until:?}");
+            for staying in [Some("b"), None] {
+                assert_eq!(record.sides_now(staying, Some(&promote)), (Some(source), source), "{until:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_mirrored_record_is_not_read_in_the_terms_of_its_operation() {
+        let reverse = Operation { topics: ["a".to_owned()].into(), ..begun(OperationKind::Reverse, 1) };
+        let record = ActiveRecord::of(&advanced(reverse.clone(), None), ENDS, None);
+        let mirrored = record.mirrored(TopicSet::all_but(["a".to_owned()].into()));
+        for (topic, cluster) in [("a", "west"), ("b", "east")] {
+            let (writes, groups) = mirrored.sides_now(Some(topic), Some(&reverse));
+            assert_eq!((writes, mirrored.cluster(groups)), (Some(groups), cluster), "{topic}");
         }
     }
 }

@@ -63,6 +63,37 @@ pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link
     departure.or_else(|| others.find(|link| link.kind == LinkKind::Inbound && arrived_at_ms.is_none()))
 }
 
+/// A move that has taken the clients of a topic away from a cluster, or is doing so.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Departure<M> {
+    pub at_ms: i64,
+    /// The cluster and the name that the topic has there, once all clients have arrived.
+    pub arrival: Option<(String, String)>,
+    pub of_move: M,
+}
+
+impl<M> Departure<M> {
+    pub fn new(at_ms: i64, arrival: Option<(String, String)>, of_move: M) -> Self {
+        Self { at_ms, arrival, of_move }
+    }
+}
+
+/// Follows the clients of a topic from its `home` cluster, and returns their last move. `departures` is given a cluster and the name that
+/// the topic has there. A cluster has two of them only after a forced move, which overrules the earlier one.
+pub fn last_move<M>(
+    home: (String, String),
+    departures: impl Fn(&str, &str) -> Vec<Departure<M>>,
+) -> Option<M> {
+    let (mut next, mut visited, mut last) = (Some(home), BTreeSet::new(), None);
+    while let Some((cluster, topic)) = next.take().filter(|(cluster, _)| visited.insert(cluster.clone())) {
+        if let Some(latest) = departures(&cluster, &topic).into_iter().max_by_key(|one| one.at_ms) {
+            (next, last) = (latest.arrival, Some(latest.of_move));
+        }
+    }
+    last
+}
+
 /// The other clusters that the records of a pair reach. `flows` has the source and the target of each flow.
 pub fn downstream<'a>(
     pair: [&'a str; 2],
@@ -152,5 +183,30 @@ mod tests {
     fn the_records_of_a_pair_reach_the_end_of_a_chain() {
         let flows = [("c", "d"), ("a", "b"), ("b", "c"), ("d", "a"), ("e", "a")];
         assert_eq!(Vec::from_iter(downstream(["a", "b"], flows.into_iter())), ["c", "d"]);
+    }
+
+    #[test]
+    fn clients_are_followed_from_their_home() {
+        // Each move has its origin and its destination, which is `?` while it runs. They are in the order of their times.
+        for (moves, expected) in [
+            (&[][..], None),
+            (&["wn"], None),
+            (&["en"], Some("en")),
+            (&["ew", "wn"], Some("wn")),
+            (&["wn", "ew"], Some("wn")),
+            (&["ew", "w?"], Some("w?")),
+            (&["wn", "e?"], Some("e?")),
+            (&["en", "ew"], Some("ew")),
+            (&["ew", "wn", "ne"], Some("ne")),
+        ] {
+            let departures = |cluster: &str, topic: &str| {
+                let leaving = (0..).zip(moves).filter(|(_, ends)| ends.starts_with(cluster));
+                Vec::from_iter(leaving.map(|(at_ms, ends)| {
+                    let arrival = (ends[1..].to_owned(), topic.to_owned());
+                    Departure::new(at_ms, Some(arrival).filter(|(cluster, _)| cluster != "?"), *ends)
+                }))
+            };
+            assert_eq!(last_move(("e".to_owned(), "orders".to_owned()), departures), expected, "{moves:?}");
+        }
     }
 }

@@ -292,7 +292,7 @@ async fn abort(
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct ActiveQuery {
-    /// A topic by its name at the source. This matters only if some topics were moved with `topics`.
+    /// A topic by its name at the source. This matters if single topics were moved, or if clients may have moved to a third cluster.
     topic: Option<String>,
 }
 

@@ -1,20 +1,18 @@
-//! Tells clients where to work, and flows that they have nothing to copy.
+//! Tells clients where to work, and refuses the changes that would harm them there.
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Operation, OperationKind, Side};
-use strait_failover::topic_set::TopicSet;
+use strait_failover::operation::Side;
+use strait_failover::third_cluster::{Departure, last_move};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::status::Inactive;
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::request::OperationError;
 use crate::control::{ControlError, Edit};
 use crate::failover::pair::SWITCH_POINT;
-use crate::failover::reports::REPORT;
 use crate::failover::way_back::{selection_of, with_moved_topics};
 
 /// Where the clients of a flow are to work.
@@ -24,7 +22,9 @@ pub struct ActiveSide {
     pub side: Option<&'static str>,
     /// Where consumer groups are to read. They follow once their offsets are there.
     pub groups_side: &'static str,
-    /// The alias of the side's cluster.
+    /// The alias of the cluster at which consumer groups are to read. For a single topic, it can be a third cluster.
+    pub groups_cluster: String,
+    /// The alias of the cluster that accepts writes. For a single topic, it can be a third cluster.
     pub cluster: Option<String>,
     pub bootstrap: Vec<String>,
     /// Milliseconds since 1970; 0 if clients have never moved.
@@ -44,8 +44,59 @@ pub struct ActiveSide {
 }
 
 impl FailoverOperations {
-    /// Where the clients of a flow are to work, or those of one of its topics.
+    /// Where the clients of a flow are to work, or those of one of its topics. A topic has one active cluster, which may be a third one.
     pub fn active(&self, flow: &str, topic: Option<&str>) -> Result<ActiveSide, OperationError> {
+        let (known, own) = (self.flow(flow)?, self.active_in_pair(flow, topic)?);
+        let has_other_pairs = || {
+            self.context.control.applied_flows().flows.iter().any(|other| other.pair_id() != known.pair_id())
+        };
+        let home = topic.filter(|_| has_other_pairs()).and_then(|topic| self.home_of(&known, topic));
+        let last = home.and_then(|home| last_move(home, |cluster, topic| self.departures(cluster, topic)));
+        let Some((_, other)) = last.filter(|(pair, _)| *pair != known.pair_id()) else { return Ok(own) };
+        let side_of = |alias: &str| {
+            let mut sides = [(&known.source, Side::Source), (&known.target, Side::Target)].into_iter();
+            sides.find(|(end, _)| *end == alias).map(|(_, side)| side.as_str())
+        };
+        Ok(ActiveSide {
+            side: other.cluster.as_deref().and_then(side_of),
+            groups_side: side_of(&other.groups_cluster).unwrap_or(own.groups_side),
+            generation: own.generation,
+            term: own.term,
+            unsent_records: own.unsent_records,
+            ..other
+        })
+    }
+
+    /// The source of the pair's configured flow, and the name that a topic of the source of `flow` has there.
+    fn home_of(&self, flow: &Flow, topic: &str) -> Option<(String, String)> {
+        match self.context.control.is_derived(&flow.id()) {
+            true => Some((flow.target.clone(), remote_name(flow, topic)?)),
+            false => Some((flow.source.clone(), topic.to_owned())),
+        }
+    }
+
+    /// The moves along the configured flows from a cluster, each with its pair. A pair whose record is unknown must not keep the others
+    /// from answering, because a third cluster may be down for long.
+    fn departures(&self, cluster: &str, topic: &str) -> Vec<Departure<(String, ActiveSide)>> {
+        let (control, applied) = (&self.context.control, self.context.control.applied_flows());
+        let outbound =
+            applied.flows.iter().filter(|flow| flow.source == cluster && !control.is_derived(&flow.id()));
+        let departures = outbound.filter_map(|flow| {
+            let active = self.active_in_pair(&flow.id(), Some(topic)).ok()?;
+            let clients_at = [active.cluster.as_deref(), Some(active.groups_cluster.as_str())];
+            if clients_at == [Some(cluster); 2] {
+                return None;
+            }
+            let has_arrived = clients_at == [Some(flow.target.as_str()); 2];
+            let arrival =
+                remote_name(flow, topic).filter(|_| has_arrived).map(|name| (flow.target.clone(), name));
+            Some(Departure::new(active.since_ms, arrival, (flow.pair_id(), active)))
+        });
+        departures.collect()
+    }
+
+    /// The same by the record of one pair alone.
+    fn active_in_pair(&self, flow: &str, topic: Option<&str>) -> Result<ActiveSide, OperationError> {
         let known = self.flow(flow)?;
         let record = self.context.active_record(&known)?;
         let name = topic.zip(record.as_ref()).and_then(|(topic, record)| name_in(record, &known, topic));
@@ -57,19 +108,7 @@ impl FailoverOperations {
             None => (Some(known.source.as_str()), known.source.as_str()),
             Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
             Some(record) => {
-                let running = self.running_of(&known).filter(|operation| operation.id == record.operation);
-                let (mut writes, groups) = match (&name, &running) {
-                    // The record has only where topics are between operations, while producers and consumers move at different steps.
-                    (Some(name), Some(operation)) => operation.sides_of(name),
-                    (Some(name), _) => record.sides_of(name),
-                    (None, _) => (record.writes, record.groups),
-                };
-                if let Some(operation) = running {
-                    let moving = operation.moving();
-                    let is_moving =
-                        name.as_ref().map_or(moving.is_open_ended(), |name| moving.contains(name));
-                    writes.take_if(|side| is_moving && operation.is_yet_to_open(*side));
-                }
+                let (writes, groups) = record.sides_now(name.as_deref(), self.running_of(&known).as_ref());
                 (writes.map(|side| record.cluster(side)), record.cluster(groups))
             }
         };
@@ -77,6 +116,7 @@ impl FailoverOperations {
         Ok(ActiveSide {
             side: writes.map(side_of),
             groups_side: side_of(groups),
+            groups_cluster: groups.to_owned(),
             cluster: writes.map(str::to_owned),
             bootstrap: writes.map(|alias| self.context.bootstrap_of(alias)).unwrap_or_default(),
             since_ms: record.as_ref().map_or(0, |record| record.since_ms),
@@ -94,17 +134,14 @@ impl FailoverOperations {
     fn home_of_uncopied(&self, flow: &Flow, topic: &str) -> Option<Result<String, ControlError>> {
         let (control, opposite) = (&self.context.control, self.context.applied_flow(&flow.reversed().id()));
         let (configured, topic) = match opposite {
-            Some(opposite) if control.is_derived(&flow.id()) => {
-                (opposite, flow.policy().ok()?.remote_topic(flow.name_of_source(), topic))
-            }
+            Some(opposite) if control.is_derived(&flow.id()) => (opposite, remote_name(flow, topic)?),
             // Of two configured flows, the one counts along which clients have last moved.
             Some(opposite)
                 if !control.is_derived(&opposite.id())
                     && self.context.active_record(flow).ok()??.flow() == opposite.id() =>
             {
-                let remote = flow.policy().ok()?.remote_topic(flow.name_of_source(), topic);
-                let is_inverse =
-                    opposite.policy().ok()?.remote_topic(opposite.name_of_source(), &remote) == topic;
+                let remote = remote_name(flow, topic)?;
+                let is_inverse = remote_name(&opposite, &remote)? == topic;
                 (opposite, if is_inverse { remote } else { topic.to_owned() })
             }
             _ => (flow.clone(), topic.to_owned()),
@@ -185,141 +222,16 @@ impl FailoverOperations {
             _ => Edit::Reset { target: target.to_owned() },
         })
     }
-
-    /// Whether the reverse flow copies all topics that have moved to this flow's target.
-    pub(super) fn is_copied_back(&self, flow: &Flow) -> bool {
-        // After single topics have moved, the reverse flow selects only those, and a failover does not widen it.
-        let has_outgrown_it = |last: Operation| {
-            last.kind == OperationKind::Failover
-                && last.others_at_target() != TopicSet::NONE
-                && self
-                    .context
-                    .active_record(flow)
-                    .is_ok_and(|record| record.is_some_and(|record| record.operation == last.id))
-        };
-        // The reverse of a way back's single topics ends with a record of the configured flow.
-        let awaits_reverse = self.context.control.is_derived(&flow.id())
-            && self.context.active_record(flow).is_ok_and(|record| {
-                record.is_some_and(|record| record.flow() == flow.id() && record.is_split())
-            });
-        self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
-            && !awaits_reverse
-            && !self.coverage.has_gap(&self.context, flow)
-            && !self.stored(&flow.id()).is_some_and(has_outgrown_it)
-    }
-
-    /// Whether new records at the flow's target have no copy. A planned move has such a moment, which needs nobody's attention.
-    fn lacks_copy(&self, flow: &Flow) -> bool {
-        self.running_of(flow)
-            .map_or_else(|| !self.is_copied_back(flow), |running| running.kind == OperationKind::Reverse)
-    }
-
-    /// A sentence to append to a next step, or nothing. Nobody watches a reverse that Strait has begun itself.
-    fn last_failed_reverse(&self, flow: &str) -> String {
-        let control = &self.context.control;
-        let id = control
-            .document_ids(flow, REPORT)
-            .pop()
-            .filter(|id| id.ends_with(OperationKind::Reverse.as_str()));
-        let reason = id.and_then(|id| self.context.reported_operation(flow, &id)?.aborted_because);
-        reason.map_or_else(String::new, |reason| format!(". The last attempt was aborted: {reason}"))
-    }
-
-    /// Whether only its pause keeps a flow from copying to the active cluster, as after a move by version 0.3.0.
-    pub fn relies_on_pause(&self, flow: &str) -> bool {
-        self.context.control.role(flow).generation == 0
-            && self.latest(flow).is_some_and(|operation| operation.is_open(Side::Target))
-    }
-
-    /// Brings a flow's status in line with the active side of its pair.
-    pub(super) fn show_active_side(&self, flow: &Flow) {
-        let record = self.context.active_record(flow).ok().flatten();
-        let inactive = record.as_ref().and_then(|record| self.inactive(flow, record));
-        // While an operation moves groups it commits their offsets itself, and a flow would move them forward again.
-        let is_moving_groups =
-            self.running_of(flow).zip(record.as_ref()).is_some_and(|(operation, record)| {
-                record.writes_at() != Some(&flow.source)
-                    || operation.kind == OperationKind::Failback && operation.flow == flow.id()
-                    || operation.already_returned.is_some()
-            });
-        let holds_groups =
-            is_moving_groups || inactive.as_ref().is_some_and(|inactive| inactive.is_failed_over);
-        let (id, Flow { source, target, .. }) = (flow.id(), flow);
-        let is_split = record.is_some_and(|record| record.flow() == id && record.is_split());
-        let problem = (is_split && self.lacks_copy(flow)).then(|| format!(
-"new records of topics that have moved to {target} have no copy; when {source} answers, run `strait failover reverse {id}` unless \
-                 that operation has already begun{}", self.last_failed_reverse(&id)));
-        self.context.status.update(&id, |status| {
-            (status.inactive, status.holds_groups, status.moved_topics_problem) =
-                (inactive, holds_groups, problem);
-        });
-    }
-
-    /// Whether the flow has nothing to copy, because its clients work at its target.
-    pub(super) fn has_left_source(&self, flow: &Flow) -> bool {
-        let record = self.context.active_record(flow).ok().flatten();
-        record.is_some_and(|record| self.inactive(flow, &record).is_some())
-    }
-
-    fn inactive(&self, flow: &Flow, record: &ActiveRecord) -> Option<Inactive> {
-        let (id, is_failed_over) = (record.flow(), record.flow() == flow.id());
-        // In a two-way pair the other flow keeps running.
-        if record.writes_at() != Some(&flow.target)
-            || if is_failed_over { record.is_split() } else { !flow.paused }
-        {
-            return None;
-        }
-        let (Flow { source, target, .. }, copies_back) = (flow, self.is_copied_back(flow));
-        let is_move = self.stored(&id).is_some_and(|operation| operation.is_move);
-        let is_reversing =
-            self.running_of(flow).is_some_and(|running| running.kind == OperationKind::Reverse);
-        let next_step = match (is_failed_over, copies_back, is_move) {
-            (false, ..) => format!("nothing to do; the next move to {source} resumes this flow"),
-            (true, false, _) if is_reversing => {
-                format!(
-                    "Strait is bringing {source} up to date; `strait status {id} operation` shows what it is waiting for"
-                )
-            }
-            (true, true, true) if let Some(records @ 1..) = self.context.control.role(&id).unsent_records => {
-                format!(
-                    "{records} records exist only at {source} and wait for your decision; to move clients there, run \
-                 `strait move {id} --to {source} --unsent drop`, `export` or `replay`"
-                )
-            }
-            (true, true, _) => {
-                format!("to move clients back to {source}, run `strait move {id} --to {source}`")
-            }
-            (true, false, true)
-                if self
-                    .context
-                    .status
-                    .cluster_id(source)
-                    .zip(record.cluster_ids.get(source))
-                    .is_some_and(|(now, before)| now != *before) =>
-            {
-                format!(
-                    "{source} has returned with a new cluster id; to fill it, run `strait move {id} --to {target}`"
-                )
-            }
-            (true, false, true) => format!(
-                "Strait copies back to {source} when it returns; if it has a new cluster id, or that does not begin, run \
-                 `strait move {id} --to {target}`"
-            ),
-            (true, false, false) => format!("when {source} is back, run `strait failover reverse {id}`"),
-        };
-        let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
-        inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);
-        if inactive.lacks_copy {
-            inactive.next_step += &self.last_failed_reverse(&id);
-        }
-        Some(inactive)
-    }
 }
 
 /// The name under which a record has a topic of the flow's source.
 fn name_in(record: &ActiveRecord, flow: &Flow, topic: &str) -> Option<String> {
     match record.source == flow.source {
         true => Some(topic.to_owned()),
-        false => Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic)),
+        false => remote_name(flow, topic),
     }
+}
+
+fn remote_name(flow: &Flow, topic: &str) -> Option<String> {
+    Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic))
 }

@@ -7,6 +7,8 @@ mod accounts;
 mod acl_changes;
 // Where clients work.
 mod active;
+// What the status of a flow says about that.
+mod inactive;
 // Limits that would refuse old records.
 mod age_limits;
 // The ACLs that operations have created at a cluster.
