@@ -13,6 +13,8 @@ pub struct Elsewhere {
     pub have_left: bool,
     /// That cluster does not answer.
     pub is_lost: bool,
+    /// A failback is taking them there. It is stored at the origin, so it continues as soon as that cluster answers.
+    pub are_failing_back: bool,
 }
 
 /// What is known about a pair of clusters, and about the flows around it, when an operation is asked for.
@@ -67,8 +69,11 @@ impl Admission {
         // Existing scripts fail the readers of an aggregate cluster over, and must not be stopped in an emergency.
         let may_move_copies = options.force || operation.is_emergency() && !is_move;
         // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
-        let is_allowed =
-            |one: &Elsewhere| if one.have_left { options.force && one.is_lost } else { may_move_copies };
+        let is_allowed = |one: &Elsewhere| match one {
+            Elsewhere { are_failing_back: true, .. } if !operation.is_emergency() => false,
+            Elsewhere { have_left: true, .. } => options.force && one.is_lost,
+            _ => may_move_copies,
+        };
         if let Some(one) = self.elsewhere.into_iter().find(|one| !is_allowed(one)) {
             return Err(Refusal::SecondCluster(one));
         }
@@ -195,6 +200,16 @@ mod tests {
             (by_old_command(Failback), true, None),
         ] {
             assert_eq!(must_be_ready(&operation, runs_derived_way_back), expected, "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn no_planned_move_begins_while_a_failback_takes_the_same_clients_elsewhere() {
+        let one = Elsewhere { are_failing_back: true, is_lost: true, ..Elsewhere::default() };
+        for (operation, is_admitted) in [(forced(by_move(Promote)), false), (forced(by_move(Failover)), true)]
+        {
+            let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
+            assert_eq!(verdict.is_ok(), is_admitted, "{operation:?}");
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::active_side::ActiveRecord;
+use crate::operation::OperationKind;
 
 /// A configured flow that copies a topic to or from the cluster that a move is to leave, its *origin*.
 #[derive(Clone, Copy, Debug)]
@@ -13,6 +14,8 @@ pub struct Link<'a> {
     pub kind: LinkKind,
     /// Whether the topic's clients work at the origin, and since when. `None` if they have never moved along this flow.
     last_move: Option<(bool, i64)>,
+    /// The operation that is taking them from the origin to that cluster.
+    pub departing_by: Option<OperationKind>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,12 +42,12 @@ impl<'a> Link<'a> {
             let active = record.sides_of(name).0.map(|side| record.cluster(side));
             (active.is_some_and(|active| active != cluster), record.since_ms)
         });
-        Self { cluster, kind, last_move }
+        Self { cluster, kind, last_move, departing_by: None }
     }
 
     /// The same link while an operation is taking the topic's clients from the origin to its cluster.
-    pub fn departing(self) -> Self {
-        Self { last_move: Some((false, i64::MAX)), ..self }
+    pub fn departing(self, kind: OperationKind) -> Self {
+        Self { departing_by: Some(kind), ..self }
     }
 }
 
@@ -56,10 +59,12 @@ pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link
     });
     let arrived_at_ms = arrivals.map(|(_, since_ms)| since_ms).max();
     let mut others = links.iter().filter(|link| link.cluster != destination).copied();
-    let departure = others.clone().find(|link| {
+    let has_left = |link: &Link<'_>| {
         link.kind == LinkKind::Outbound
             && matches!(link.last_move, Some((false, since_ms)) if Some(since_ms) > arrived_at_ms)
-    });
+    };
+    let departure =
+        others.clone().find(|link| link.departing_by.is_some()).or_else(|| others.clone().find(has_left));
     departure.or_else(|| others.find(|link| link.kind == LinkKind::Inbound && arrived_at_ms.is_none()))
 }
 
@@ -148,6 +153,7 @@ mod tests {
                 cluster,
                 kind,
                 last_move,
+                departing_by: None,
             }));
             assert_eq!(towards_clients(&links, "north").map(|link| link.cluster), expected, "{case}");
         }

@@ -128,6 +128,10 @@ impl Asked {
     fn explain(&self, refusal: Refusal, flow: &Flow) -> OperationError {
         let (Flow { source, target, .. }, reverse) = (flow, flow.reversed().id());
         match refusal {
+            Refusal::SecondCluster(Elsewhere { topic, cluster, are_failing_back: true, .. }) => OperationError::Undecided(format!(
+                "a failback is moving the clients of {topic} to {cluster}, so this operation would open a second cluster for that topic; \
+                 wait for the failback to end, or abort it"
+            )),
             Refusal::SecondCluster(Elsewhere { topic, cluster, have_left, .. }) => match have_left {
                 true => OperationError::ActiveElsewhere { topic, cluster },
                 false => OperationError::OnlyCopy { topic, cluster },

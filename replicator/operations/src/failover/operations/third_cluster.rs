@@ -186,7 +186,7 @@ impl<'a> Surroundings<'a> {
                     } else {
                         LinkKind::Inbound
                     };
-                    let is_departing = running.as_ref().filter(|_| *cluster != self.destination).is_some_and(
+                    let departure = running.as_ref().filter(|_| *cluster != self.destination).filter(
                         |(moving, operation)| {
                             let is_from_origin =
                                 (operation.flow == flow.id()) == (flow.source == self.origin);
@@ -195,13 +195,14 @@ impl<'a> Surroundings<'a> {
                         },
                     );
                     let link = Link::new(kind, cluster, (topic, name), record.as_ref());
-                    Some(if is_departing { link.departing() } else { link })
+                    Some(departure.map_or(link, |(_, operation)| link.departing(operation.kind)))
                 },
             );
             let link = towards_clients(&Vec::from_iter(of_topic), self.destination)?;
             let mut found = Elsewhere::default();
             (found.topic, found.cluster) = (topic.clone(), link.cluster.to_owned());
             found.have_left = link.kind == LinkKind::Outbound;
+            found.are_failing_back = link.departing_by == Some(OperationKind::Failback);
             Some(found)
         });
         let mut found = Vec::from_iter(found);
