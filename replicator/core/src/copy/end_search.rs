@@ -26,6 +26,8 @@ pub struct EndQuestion {
     pub needs_batches: bool,
     /// Whether the caller must also ask for the log's start and for the leader's log end, and pass them to [`EndSearch::on_extent`].
     pub needs_extent: bool,
+    /// The offset before `from` should hold a copy, but this instance has not seen it acknowledged.
+    pub follows_unseen_copy: bool,
 }
 
 /// One search for the end of a remote partition. The caller asks the leader for the log's end and *then* for its producers, so that a
@@ -52,6 +54,7 @@ pub struct EndSearch<'a> {
     /// By producer id: the offset behind the last record of each open transaction of the flow.
     open_ends: BTreeMap<i64, i64>,
     committed_end: i64,
+    ends_with_marker: bool,
 }
 
 /// What a search has found of the flow's first transaction in the searched part of the log.
@@ -74,13 +77,21 @@ impl<'a> EndSearch<'a> {
         log_end: i64,
         producers: impl IntoIterator<Item = (i64, i32)>,
     ) -> Self {
-        let ours = producers.into_iter().filter_map(|(producer_id, last_sequence)| {
+        let mut producers = producers.into_iter().peekable();
+        let remembers_any = producers.peek().is_some();
+        let ours = producers.filter_map(|(producer_id, last_sequence)| {
             Some((identities.origin_of(producer_id)?, Sequence::new(last_sequence)?.advance(1)))
         });
         let remembered: Sequences = ours.collect();
         let is_forgotten =
             identities.producer_ids().any(|(origin, _)| remembered.iter().all(|(known, _)| known != origin));
         let reads_log = question.needs_batches || is_forgotten && question.needs_sequences;
+        // The producer of a log's last record expires last, so the leader has forgotten it for another reason.
+        let doubts_last_offset = question.follows_unseen_copy
+            && !question.needs_batches
+            && question.from == log_end
+            && remembers_any
+            && remembered.is_empty();
         Self {
             identities,
             log_end,
@@ -88,7 +99,11 @@ impl<'a> EndSearch<'a> {
             found: Sequences::default(),
             batches: question.needs_batches.then(Vec::new),
             is_forgotten,
-            next_offset: reads_log.then_some(question.from),
+            next_offset: if doubts_last_offset {
+                Some(log_end - 1)
+            } else {
+                reads_log.then_some(question.from)
+            },
             searched_bytes: 0,
             empty_responses: 0,
             extent: None,
@@ -96,6 +111,7 @@ impl<'a> EndSearch<'a> {
             first_transaction: FirstTransaction::NotFound { from: question.from },
             open_ends: BTreeMap::new(),
             committed_end: 0,
+            ends_with_marker: false,
         }
     }
 
@@ -130,6 +146,7 @@ impl<'a> EndSearch<'a> {
             };
             let header = batch.header();
             next = next.max(header.next_offset());
+            self.ends_with_marker |= header.attributes.is_control() && header.next_offset() == self.log_end;
             let is_copy =
                 self.identities.writes_records_as(header.producer_id, header.attributes.is_transactional());
             if header.next_offset() > asked && !is_copy {
@@ -226,6 +243,7 @@ impl<'a> EndSearch<'a> {
             batches: self.batches,
             extent,
             committed_end: self.committed_end,
+            ends_with_marker: self.ends_with_marker,
         }
     }
 }
@@ -248,6 +266,7 @@ mod tests {
         needs_sequences: true,
         needs_batches: false,
         needs_extent: false,
+        follows_unseen_copy: false,
     };
 
     fn one_record(producer_id: i64, base_sequence: i32, offset: i64) -> Bytes {

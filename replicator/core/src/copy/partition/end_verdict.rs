@@ -161,6 +161,7 @@ mod tests {
                 batches: Some(Vec::new()),
                 extent,
                 committed_end: 0,
+                ends_with_marker: false,
             };
             judge(&position, SequenceBasis::Exact, &tail)
         };
@@ -182,6 +183,7 @@ mod tests {
                 batches: None,
                 extent,
                 committed_end: 0,
+                ends_with_marker: false,
             };
             judge(&position, SequenceBasis::Exact, &tail)
         };
@@ -230,6 +232,7 @@ mod tests {
                 batches,
                 extent: None,
                 committed_end: 0,
+                ends_with_marker: false,
             };
             let verdict = match judge(&position, SequenceBasis::Exact, &tail) {
                 EndVerdict::Count(uncounted) => format!("count {}", uncounted.total()),

@@ -5,7 +5,7 @@
 
 use super::Copied;
 use crate::copy::identity::Origin;
-use crate::copy::position::TargetEnd;
+use crate::copy::position::{Sequence, TargetEnd};
 
 /// What is known of the last record that the target acknowledged outside a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,17 @@ impl Copied {
         self.newest_copy = NewestCopy::At { origin, target_offset: self.position.target_offset - 1 };
     }
 
+    /// Whether the position lies directly behind a copy of which only its map tells, as after a restart. With equal offsets, the map also
+    /// has the offsets that markers fill.
+    pub(in crate::copy::partition) fn ends_with_unseen_copy(&self) -> bool {
+        let (position, mapped) = (&self.position, self.map.begin().target..self.map.end().target);
+        self.newest_copy == NewestCopy::Unknown
+            && position.alignment.is_none()
+            && position.sequences.iter().any(|(_, sequence)| sequence != Sequence::FIRST)
+            && !mapped.is_empty()
+            && mapped.end == position.target_offset
+    }
+
     /// The target offset that must be read before the partition continues.
     pub(in crate::copy::partition) fn doubted_offset(&self) -> Option<i64> {
         match self.newest_copy {
@@ -44,7 +55,16 @@ impl Copied {
         is_compacted: bool,
     ) -> bool {
         match self.newest_copy {
-            NewestCopy::Unknown => false,
+            NewestCopy::Unknown => {
+                let is_replaced = tail.ends_with_marker
+                    && tail.log_end == self.position.target_offset
+                    && self.kept_end().is_none()
+                    && self.ends_with_unseen_copy();
+                if is_replaced {
+                    self.position.noticed_loss.lost_from = Some(tail.log_end - 1);
+                }
+                is_replaced
+            }
             NewestCopy::At { origin, target_offset } => {
                 let is_forgotten = tail.sequences.iter().all(|(known, _)| known != origin);
                 let looks_whole = self.kept_end().is_none() && tail.log_end >= self.position.target_offset;

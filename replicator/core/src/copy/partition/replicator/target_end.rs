@@ -42,6 +42,7 @@ impl PartitionReplicator {
             needs_sequences,
             needs_extent: counts_sequences || self.keeps_offsets() || last_kept.is_some(),
             needs_batches: self.searches_batches() || last_kept.is_some(),
+            follows_unseen_copy: counts_sequences && self.copied.ends_with_unseen_copy(),
         })
     }
 

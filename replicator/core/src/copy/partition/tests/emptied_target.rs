@@ -106,9 +106,18 @@ fn batch_at(offset: i64, kind: u8) -> Bytes {
 /// Answers the partition's questions from a log that has a letter of [`batch_at`] for each offset. The leader has forgotten its
 /// producers. Returns the last answer.
 fn search(replicator: &mut PartitionReplicator, log: &str) -> TargetEnd {
+    search_remembering(replicator, log, None)
+}
+
+/// The same with a leader that remembers this producer and its last sequence.
+fn search_remembering(
+    replicator: &mut PartitionReplicator,
+    log: &str,
+    producer: Option<(i64, i32)>,
+) -> TargetEnd {
     let (identities, log_end, mut last) = (identities(), log.len() as i64, nothing());
     while let Some(question) = replicator.poll_end_question(60_000) {
-        let mut search = EndSearch::new(question, &identities, log_end, []);
+        let mut search = EndSearch::new(question, &identities, log_end, producer);
         if question.needs_extent {
             search.on_extent(0, log_end);
         }
@@ -177,6 +186,16 @@ fn the_newest_copy_is_read_back_if_the_leader_has_forgotten_its_producer() {
         let mut replicator = with_twenty_records();
         replicator.reset(0);
         search(&mut replicator, &("c".repeat(19) + end));
+        assert_eq!(replicator.state(), state, "{end}");
+    }
+}
+
+#[test]
+fn a_marker_in_the_place_of_the_newest_copy_is_found_after_a_restart() {
+    let lost = PartitionState::Truncated { side: Side::Target, first_offset: 19, last_offset: 19 };
+    for (end, state) in [("c", &PartitionState::Running), ("A", &lost)] {
+        let mut replicator = restarted(&mut with_twenty_records());
+        search_remembering(&mut replicator, &("c".repeat(19) + end), Some((1 << 40, 0)));
         assert_eq!(replicator.state(), state, "{end}");
     }
 }

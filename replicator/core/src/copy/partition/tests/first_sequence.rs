@@ -14,8 +14,17 @@ fn first_sent(stored: Position, log_end: i64, written: &[(i64, i64, i64)]) -> (i
     while replicator.poll_target_end(60_000) {
         let batches = replicator.searches_batches().then(|| batches.clone().collect());
         let sequences = sequences.clone().unwrap_or_default();
-        replicator
-            .on_target_end(&TargetEnd { sequences, log_end, batches, extent: None, committed_end: 0 }, 0);
+        replicator.on_target_end(
+            &TargetEnd {
+                sequences,
+                log_end,
+                batches,
+                extent: None,
+                committed_end: 0,
+                ends_with_marker: false,
+            },
+            0,
+        );
     }
     fetch_again(&mut replicator, &batch(100, 20));
     assert!(replicator.position().is_gap_free());

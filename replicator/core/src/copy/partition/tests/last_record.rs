@@ -207,7 +207,14 @@ fn records_of_another_origin_are_counted_only_up_to_the_first_gap() {
     let mut replicator = started(
         position(0),
         true,
-        &TargetEnd { sequences, log_end: 10, batches: None, extent: None, committed_end: 0 },
+        &TargetEnd {
+            sequences,
+            log_end: 10,
+            batches: None,
+            extent: None,
+            committed_end: 0,
+            ends_with_marker: false,
+        },
     );
     let foreign = |base, count| Prepared { origin: Origin(1), ..batch_at(base, count, RECENT) };
     fetch(&mut replicator, vec![foreign(0, 4), foreign(8, 7)]);
