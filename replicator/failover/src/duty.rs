@@ -27,6 +27,25 @@ impl Duty {
         let opens = is_left_closed.then_some(if is_aborted { leaves } else { leaves.other() });
         (is_left_closed || closes_source).then_some(Self { opens, closes_source })
     }
+
+    /// The part that is still to be done, and can be done now.
+    pub fn due(operation: &Operation, since: Aftermath) -> Option<Self> {
+        let Self { opens, closes_source } = Self::of(operation)?;
+        // Only a failover opens a side without reading the other one.
+        let can_open = since.is_source_up || operation.is_emergency() && opens == Some(Side::Target);
+        let opens = opens.filter(|_| can_open && !since.is_opened);
+        let closes_source = closes_source && since.is_source_up && !since.is_closed;
+        (opens.is_some() || closes_source).then_some(Self { opens, closes_source })
+    }
+}
+
+/// What has happened since an operation ended.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Aftermath {
+    pub is_source_up: bool,
+    pub is_opened: bool,
+    pub is_closed: bool,
 }
 
 /// What has become of the copy back since a flow's last operation.
@@ -83,6 +102,24 @@ mod tests {
         ] {
             let duty = Duty::of(&ended(kind, state, given_up));
             assert_eq!(duty.map(|duty| (duty.opens, duty.closes_source)), expected, "{kind:?} {state:?}");
+        }
+    }
+
+    #[test]
+    fn the_target_of_a_failover_is_opened_whatever_has_become_of_the_source() {
+        let (lost, target) = (Aftermath::default(), Some(Side::Target));
+        let returned = Aftermath { is_source_up: true, ..lost };
+        for (kind, since, expected) in [
+            (Failover, lost, Some((target, false))),
+            (Failover, Aftermath { is_opened: true, ..lost }, None),
+            (Failover, returned, Some((target, true))),
+            (Failover, Aftermath { is_opened: true, ..returned }, Some((None, true))),
+            (Failover, Aftermath { is_closed: true, ..returned }, Some((target, false))),
+            (Promote, lost, None),
+            (Promote, returned, Some((target, false))),
+        ] {
+            let duty = Duty::due(&ended(kind, Done, Step::OpenTarget), since);
+            assert_eq!(duty.map(|duty| (duty.opens, duty.closes_source)), expected, "{kind:?} {since:?}");
         }
     }
 

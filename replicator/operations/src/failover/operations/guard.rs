@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::duty::Duty;
-use strait_failover::operation::{Operation, OperationState, Side};
+use strait_failover::duty::{Aftermath, Duty};
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -14,12 +14,15 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::outcome::NotDone;
+use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way};
 use crate::control::Document;
 
 /// The id of the last operation whose duty was done.
 const GUARDED: &Document<String> = &Document::new("operation-guarded");
+/// The same for the opening of a side, which does not wait for a lost source.
+const OPENED: &Document<String> = &Document::new("operation-opened");
 const INTERVAL: Duration = Duration::from_millis(500);
 const AFTER_FAILURE: Duration = Duration::from_secs(2);
 /// No operation of the flow begins in this process during an attempt.
@@ -87,10 +90,9 @@ impl FailoverOperations {
         let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0) else {
             return Ok(());
         };
-        if self.context.is_away(&flow.source) || self.context.is_away(&flow.target) {
+        if self.context.is_away(&flow.target) {
             return Ok(());
         }
-
         let too_slow =
             |limit: Duration| NotDone::not_yet(format!("{} did not answer within {limit:?}", flow.source));
         let finished = match self.unguarded(flow, &record) {
@@ -102,6 +104,9 @@ impl FailoverOperations {
             }
             _ => Ok(()),
         };
+        if self.context.is_away(&flow.source) {
+            return finished;
+        }
         let spread = timeout(ATTEMPT_LIMIT, self.context.spread_active_side(flow, &record)).await;
         let copied_back = match self.awaits_copy_back(flow) {
             Some(last) => {
@@ -118,19 +123,24 @@ impl FailoverOperations {
 
     /// What the last operation that has ended could not do, unless another one is running.
     fn unguarded(&self, flow: &Flow, record: &ActiveRecord) -> Option<(Operation, Duty)> {
-        let mut operation = self.stored(&flow.id()).filter(|operation| !is_under_way(operation))?;
-        let guarded = self.context.control.intact_document(&operation.flow, GUARDED);
-        if Duty::of(&operation).is_none() && operation.state != OperationState::Done {
-            // A `reverse` or `failback` that was aborted, or awaits its approval, leaves the failover's duty as it was.
-            let moved_by = Steps::new(self.context.clone(), &operation).switch_point().ok()?.operation;
-            if !record.is_away() || guarded.as_ref() == Some(&moved_by) {
-                return None;
-            }
-            operation = self.context.reported_operation(&flow.id(), &moved_by)?;
-        } else if operation.id != record.operation {
-            return None;
-        }
-        Duty::of(&operation).filter(|_| guarded.as_ref() != Some(&operation.id)).map(|duty| (operation, duty))
+        let (context, id) = (&self.context, flow.id());
+        let last = self.stored(&id).filter(|operation| !is_under_way(operation))?;
+        let has_reversed = (last.kind, last.state) == (OperationKind::Reverse, OperationState::Done);
+        let operation = if Duty::of(&last).is_none() && (last.state != OperationState::Done || has_reversed) {
+            // A reverse opens nothing. Neither does a failback that was aborted, or that awaits its approval.
+            let is_move =
+                |one: &Operation| one.state == OperationState::Done && one.kind != OperationKind::Reverse;
+            let moved = context.reported_operations(&id).find(is_move);
+            moved.filter(|moved| moved.kind.leaves() == Side::Source && record.is_away())?
+        } else {
+            Some(last).filter(|last| last.id == record.operation)?
+        };
+        let is_done = |part| context.control.intact_document(&id, part).as_ref() == Some(&operation.id);
+        let mut since = Aftermath::default();
+        since.is_source_up = !context.is_away(&flow.source);
+        (since.is_opened, since.is_closed) =
+            (is_done(GUARDED) || is_done(OPENED), is_done(GUARDED) || has_reversed);
+        Duty::due(&operation, since).map(|duty| (operation, duty))
     }
 
     async fn finish(
@@ -149,7 +159,16 @@ impl FailoverOperations {
         }
         let mut found = Vec::new();
         if let Some(side) = duty.opens {
-            found.push(steps.open(side, self, operation, &mut findings).await?.found);
+            let opened = match operation.id == record.operation {
+                true => steps.open(side, self, operation, &mut findings).await?,
+                // A later operation may have begun to copy from this side, so it is too late for a jump or a switch point.
+                false => {
+                    let schemas = steps.open_schemas(side, operation, &mut findings).await;
+                    with_schemas(steps.let_in(side, operation, &mut findings).await?, schemas)?
+                }
+            };
+            found.push(opened.found);
+            steps.store(OPENED, &operation.id).await?;
         }
         if duty.closes_source {
             // Earlier failovers of other topics could not close the source either.
@@ -161,6 +180,7 @@ impl FailoverOperations {
             let all_moved = Operation { topics, already_moved: BTreeSet::new(), ..operation.clone() };
             let steps = Steps::new(self.context.clone(), &all_moved);
             found.push(steps.keep_out(Side::Source, &all_moved, &mut findings).await?.found);
+            steps.store(GUARDED, &operation.id).await?;
         }
         info!(
             flow = operation.flow,
@@ -168,6 +188,6 @@ impl FailoverOperations {
             found = found.join("; "),
             "a cluster is reachable again, so Strait applied the remaining steps of the failover operation to it"
         );
-        steps.store(GUARDED, &operation.id).await
+        Ok(())
     }
 }

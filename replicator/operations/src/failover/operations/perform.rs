@@ -203,11 +203,9 @@ impl Steps {
         }
         // Neither that hold nor a registry may keep producers out, so their errors come last.
         let schemas = self.open_schemas(side, operation, findings).await;
-        let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
+        let opened = self.let_in(side, operation, findings).await?;
         let opened =
             jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
-        self.serve_clients(side).await?;
-        age_limits::restore(self, side, findings).await?;
         if operation.kind == OperationKind::Failover && moves_clients {
             // Producers no longer wait, so a large flow may take its time.
             let scale = self.scale();
@@ -228,6 +226,14 @@ impl Steps {
             }
         }
         held.and(with_schemas(opened, schemas))
+    }
+
+    /// Lets applications write at a side.
+    pub(super) async fn let_in(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+        let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
+        self.serve_clients(side).await?;
+        age_limits::restore(self, side, findings).await?;
+        Ok(opened)
     }
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
