@@ -110,7 +110,12 @@ impl Role {
 
     /// Whether the flow is only a way back, and is known to have left no records behind.
     pub fn is_settled_way_back(&self) -> bool {
-        self.derived.is_some() && (!self.has_unsent || self.unsent_records == Some(0))
+        self.derived.is_some() && !self.may_have_unsent()
+    }
+
+    /// Whether records that wait for a decision were counted at the flow's source, or have yet to be counted.
+    pub fn may_have_unsent(&self) -> bool {
+        self.has_unsent && self.unsent_records != Some(0)
     }
 
     /// The topics at the flow's target, if others are at its source.

@@ -21,6 +21,7 @@ pub(super) struct LiveFlow {
     pub(super) version: u64,
     /// A move has given the flow a role, so its source may have records that came from its target.
     pub(super) has_role: bool,
+    pub(super) has_unsent_at_target: bool,
 }
 
 /// Keys that can't be used.
@@ -44,6 +45,7 @@ impl LiveFlow {
             requests: settings.requests.clone(),
             version: settings.version,
             has_role: settings.role_generation > 0,
+            has_unsent_at_target: settings.has_unsent_at_target,
         })
     }
 

@@ -18,6 +18,8 @@ pub struct FlowSettings {
     pub restarted_at_ms: i64,
     /// The generation of the newest role that is known for this flow; 0 if no move has given it one.
     pub role_generation: i64,
+    /// A failover may have left records that exist only at the target, and nobody has decided about them yet.
+    pub has_unsent_at_target: bool,
     /// Whether changes are known that the target keeps. Nothing is copied before.
     pub is_known: bool,
     /// Why they are not.
@@ -59,6 +61,7 @@ impl FlowSettings {
             requests: Arc::default(),
             restarted_at_ms: 0,
             role_generation: 0,
+            has_unsent_at_target: false,
             is_known: false,
             unreadable: None,
             version: 0,

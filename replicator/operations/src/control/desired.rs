@@ -59,6 +59,7 @@ pub struct DesiredFlow {
     pub(super) role: Role,
     /// That of the newest role with this flow's id, even if the flow does not inherit that role.
     role_generation: i64,
+    has_unsent_at_target: bool,
     /// What was changed, by key.
     pub changed: Settings,
     pub(super) requests: Requests,
@@ -120,6 +121,8 @@ pub(super) fn desired(
     }
     for (id, found) in &mut flows {
         found.role_generation = roles.get(id).map_or(0, |role| role.generation);
+        found.has_unsent_at_target =
+            roles.get(&found.flow.reversed().id()).is_some_and(Role::may_have_unsent);
     }
     flows
 }
@@ -167,6 +170,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         changed: Settings::new(),
         role: Role::default(),
         role_generation: 0,
+        has_unsent_at_target: false,
         requests: Requests::new(),
         restarted_at_ms: 0,
         problems: Vec::new(),
@@ -227,6 +231,7 @@ impl DesiredFlow {
             requests: Arc::new(self.requests.clone()),
             restarted_at_ms: self.restarted_at_ms,
             role_generation: self.role_generation,
+            has_unsent_at_target: self.has_unsent_at_target,
             is_known,
             ..FlowSettings::new(self.flow.clone())
         }

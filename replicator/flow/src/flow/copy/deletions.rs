@@ -36,8 +36,9 @@ struct Deletion {
     target: End,
     partition: i32,
     below: i64,
-    /// With equal offsets, a record below the offset is the one that the source has deleted, whoever wrote it.
-    has_equal_offsets: bool,
+    /// Each record below the offset is one that the source has deleted, whoever wrote it. That holds with equal offsets, except for the
+    /// unsent records of a failover, whose offsets the source has jumped over.
+    is_all_of_source: bool,
 }
 
 /// The result of a [`Deletion`], by the partition's index.
@@ -151,7 +152,7 @@ impl CopyTask {
             target,
             partition,
             below,
-            has_equal_offsets: copied.has_equal_offsets(),
+            is_all_of_source: copied.has_equal_offsets() && !self.context.live.borrow().has_unsent_at_target,
         }))
     }
 
@@ -192,7 +193,7 @@ async fn delete(
         let start = starts.get(&place(one)).and_then(|start| start.as_ref().ok()).map(|start| start.offset);
         let below = match start {
             None => Err("the target does not report where the partition starts".to_owned()),
-            Some(_) if one.has_equal_offsets => Ok(one.below),
+            Some(_) if one.is_all_of_source => Ok(one.below),
             Some(start) => end_of_copies(target, one, start, &own).await,
         };
         allowed.extend(below.iter().filter(|below| Some(**below) > start).map(|below| (place(one), *below)));
