@@ -244,9 +244,16 @@ impl Control {
             .filter(|other| other.id != sides.status.id && other.target == sides.flow.target);
         for other in others {
             if other.partitions.iter().any(|one| one.remote_topic == remote) {
+                let (id, source, role) = (&other.id, &sides.flow.source, self.role(&other.id));
+                let advice = match role.is_held && role.is_settled_way_back() {
+                    true => format!(
+                        ". That flow rests. If {source} has those records, as it does after clients have moved back there, run \
+                         `strait flow delete {id}` first; the next move creates it again"
+                    ),
+                    false => String::new(),
+                };
                 return Err(ControlError::Conflict(format!(
-                    "{remote} also holds the records of flow {}, so it is not deleted",
-                    other.id
+                    "{remote} also holds the records of flow {id}, so it is not deleted{advice}"
                 )));
             }
         }
