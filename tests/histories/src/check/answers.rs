@@ -82,6 +82,8 @@ pub(crate) struct ActiveSide {
     pub(crate) cluster: Option<Site>,
     /// `source` or `target`.
     pub(crate) groups_side: String,
+    pub(crate) groups_cluster: Site,
+    pub(crate) moved_by: Option<String>,
     pub(crate) split_brain_at_ms: Option<i64>,
 }
 

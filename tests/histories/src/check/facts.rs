@@ -187,6 +187,8 @@ pub(crate) struct Status {
     pub(crate) readiness: Vec<(usize, Pair, Readiness)>,
     /// The sets of topics of each daemon, likewise.
     pub(crate) health: Vec<Vec<Protection>>,
+    /// What each flow from east names as the active cluster of each topic, likewise.
+    pub(crate) active_topics: Vec<(Pair, Topic, ActiveSide)>,
 }
 
 impl Status {

@@ -12,7 +12,8 @@ pub(super) fn check(facts: &Facts, is_healthy: bool) -> Option<Failure> {
             wrong_side(facts, sets, flow.pair).or_else(|| unnamed_pattern(facts, sets, flow.pair))
         });
         of_flow.or_else(|| withheld_verdict(facts, sets)).filter(|_| is_healthy)
-    })?;
+    });
+    let detail = detail.or_else(|| wrong_active_cluster(facts).filter(|_| is_healthy))?;
     Some(Failure::new(Symptom::WrongHealth, detail))
 }
 
@@ -39,6 +40,21 @@ fn wrong_side(facts: &Facts, sets: &[Protection], flow: Pair) -> Option<String> 
                 "{flow} has the producers of {topic} at {shown:?}, and they work at {}",
                 state.producers_at
             )
+        })
+    })
+}
+
+/// A topic has one active cluster, whichever flow from its home is asked.
+fn wrong_active_cluster(facts: &Facts) -> Option<String> {
+    // In a two-way pair or a ring, each cluster may have applications of its own.
+    if facts.setup.flows.iter().any(|flow| flow.pair.target == Site::East) {
+        return None;
+    }
+    facts.status.active_topics.iter().find_map(|(flow, topic, active)| {
+        let state = &facts.topics[topic];
+        let (named, actual) = ((active.cluster, active.groups_cluster), (Some(state.producers_at), state.consumers_at));
+        (state.changed_at.is_some() && named != actual).then(|| {
+            format!("{flow} sends the producers and consumers of {topic} to {named:?}, and they work at {actual:?}")
         })
     })
 }

@@ -409,3 +409,19 @@ fn an_early_start_is_excused_only_for_a_group_that_the_move_could_not_know() {
         assert_eq!(symptoms(&facts), Vec::from_iter((!is_excused).then_some(Symptom::GroupSentEarly)));
     }
 }
+
+#[test]
+fn a_flow_names_the_cluster_at_which_the_clients_of_a_topic_work() {
+    for (cluster, groups_cluster, expected) in [
+        (json!("east"), "east", None),
+        (json!("north"), "north", Some(Symptom::WrongHealth)),
+        (json!("east"), "north", Some(Symptom::WrongHealth)),
+        (json!(null), "east", Some(Symptom::WrongHealth)),
+    ] {
+        let active = json!({ "cluster": cluster, "groups_side": "source", "groups_cluster": groups_cluster });
+        let mut facts = healthy(Topic::Orders);
+        facts.status.active_topics =
+            vec![(FLOW, Topic::Orders, serde_json::from_value(active).expect("a side"))];
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{cluster} and {groups_cluster}");
+    }
+}

@@ -372,6 +372,11 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
         else {
             return Ok(false);
         };
+        // The move of another pair has taken them further, and is followed on its own.
+        let moved_by = active.moved_by.as_deref().and_then(Pair::parse);
+        if moved_by.is_some_and(|other| ![flow, flow.reversed()].contains(&other)) {
+            continue;
+        }
         let facts = &mut *facts.borrow_mut();
         // A promote that the failover has replaced may have moved only the producers.
         if asked.operation == Operation::Failover
@@ -414,6 +419,20 @@ pub(super) async fn evaluate_readiness(world: &World, facts: &RefCell<Facts>) ->
         }
         let health: Option<Vec<Protection>> = rest.get("health", "/topic_sets").await?;
         facts.borrow_mut().status.health.extend(health);
+        ask_for_active_clusters(&rest, facts).await?;
+    }
+    Ok(())
+}
+
+/// With two clusters, following a move has already asked this.
+async fn ask_for_active_clusters(rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
+    let flows = facts.borrow().setup.flows.clone();
+    let is_graph = facts.borrow().has(Circumstance::Graph);
+    for flow in flows.iter().map(|flow| flow.pair).filter(|flow| is_graph && flow.source == Site::East) {
+        for &topic in Topic::VARIANTS {
+            let active = rest.get(&format!("flows/{flow}/active?topic={topic}"), "").await?;
+            facts.borrow_mut().status.active_topics.extend(active.map(|active| (flow, topic, active)));
+        }
     }
     Ok(())
 }
