@@ -133,6 +133,8 @@ impl Written {
 pub(crate) struct TopicFacts {
     pub(crate) producers_at: Site,
     pub(crate) consumers_at: Site,
+    /// The clusters at which its producers have ever worked.
+    pub(crate) visited: BTreeSet<Site>,
     /// Strait has closed the old side, and not yet opened the new one.
     pub(crate) is_closed: bool,
     /// When it was created or last got a partition. `None` while it does not exist.
@@ -295,6 +297,7 @@ impl Facts {
         let topic = TopicFacts {
             producers_at: Site::East,
             consumers_at: Site::East,
+            visited: [Site::East].into(),
             is_closed: false,
             changed_at: None,
             deleted: None,

@@ -61,8 +61,10 @@ pub(crate) fn carries(facts: &Facts, pair: Pair, topic: Topic) -> bool {
 
 /// A cluster outside the pair of an operation at which the clients work that it is to move.
 pub(crate) fn third_cluster(facts: &Facts, asked: Move) -> Option<Site> {
-    let moved = facts.topics.iter().filter(|(topic, _)| {
+    let moved = facts.topics.iter().filter(|(topic, state)| {
         asked.operation != Operation::Reverse
+            // A failback returns only the topics that have moved to its target.
+            && (asked.operation != Operation::Failback || state.visited.contains(&asked.flow.target))
             && asked.only.is_none_or(|only| only == **topic)
             && carries(facts, asked.flow, **topic)
     });

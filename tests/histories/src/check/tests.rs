@@ -425,3 +425,14 @@ fn a_flow_names_the_cluster_at_which_the_clients_of_a_topic_work() {
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{cluster} and {groups_cluster}");
     }
 }
+
+#[test]
+fn a_failback_opens_a_second_cluster_only_for_topics_that_have_been_at_its_target() {
+    for (visited, expected) in [(&[Site::North][..], None), (&[West, Site::North], Some(Site::North))] {
+        let mut facts = healthy(Topic::Orders);
+        facts.topic(Topic::Orders).visited.extend(visited);
+        facts.topic(Topic::Orders).producers_at = Site::North;
+        assert_eq!(third_cluster(&facts, Move::plain(Operation::Failback, FLOW)), expected);
+        assert_eq!(third_cluster(&facts, Move::plain(Operation::Promote, FLOW)), Some(Site::North));
+    }
+}

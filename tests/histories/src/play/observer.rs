@@ -390,6 +390,7 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
         state.consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
         if let Some(site) = active.cluster.filter(|site| *site != state.producers_at) {
             state.producers_at = site;
+            state.visited.insert(site);
             facts.stay += 1;
             if asked.operation == Operation::Failover {
                 facts.forget_unsynced(topic);
