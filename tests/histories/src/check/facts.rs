@@ -279,6 +279,8 @@ pub(crate) struct Facts {
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
+    /// The clusters that have lost all their data since a daemon last ran.
+    pub(crate) emptied_unseen: BTreeSet<Site>,
     /// The clusters at which a producer has aborted a transaction after clients had left.
     pub(crate) aborted_strays: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
@@ -352,6 +354,7 @@ impl Facts {
             unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
+            emptied_unseen: BTreeSet::new(),
             aborted_strays: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
@@ -411,6 +414,14 @@ impl Facts {
             .filter(|((_, of), _)| *of == topic)
             .for_each(|(_, reader)| reader.committed = None);
         self.stay += 1;
+    }
+
+    /// No cluster and no daemon knows of any move, so applications begin at east again.
+    pub(crate) fn forget_moves(&mut self) {
+        for state in self.topics.values_mut() {
+            (state.producers_at, state.consumers_at) = (Site::East, Site::East);
+        }
+        (self.moved, self.arrived_by, self.strayed) = Default::default();
     }
 
     /// The records that a cluster has of this topic are about to be deleted.

@@ -63,12 +63,23 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
 
 async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
     let is_restarted = stage.world.run(process, disk).await?;
+    let is_unwatched = !stage.world.has_living_daemon();
+    if !is_unwatched {
+        stage.facts().emptied_unseen.clear();
+    }
     let (Process::Broker(site), true) = (process, is_restarted && disk != Disk::Whole) else {
         return Ok(());
     };
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
     stage.facts().rebuilt.extend((disk == Disk::Rebuilt).then_some(site));
+    if matches!(disk, Disk::Empty | Disk::Rebuilt) && is_unwatched {
+        let facts = &mut *stage.facts();
+        facts.emptied_unseen.insert(site);
+        if facts.emptied_unseen == facts.setup.sites() {
+            facts.forget_moves();
+        }
+    }
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
         stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |flow| flow.target == site);
     }

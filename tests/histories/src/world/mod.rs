@@ -122,6 +122,13 @@ impl World {
             .collect()
     }
 
+    /// Whether any daemon still has what it has learned in its memory, as a frozen one does.
+    pub(crate) fn has_living_daemon(&self) -> bool {
+        self.states
+            .iter()
+            .any(|(process, state)| matches!(process, Process::Daemon(_)) && *state != State::Ended)
+    }
+
     pub(crate) fn stopped(&self) -> Vec<Process> {
         self.states
             .iter()
