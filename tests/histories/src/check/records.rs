@@ -66,7 +66,10 @@ fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<
     let mut last: BTreeMap<u8, RecordId> = tombstones.map(|id| (facts.records[id].key, id)).collect();
     last.extend(last_by_key(facts, Some(from)));
     let copied = last_by_key(facts, to);
+    let is_stray = |id: RecordId| facts.records[id].is_optional && facts.records[id].log == route.to;
     let is_missing = |&(key, id): &(u8, RecordId)| match copied.get(&key) {
+        // A stray write may have replaced the copy, and the cleaner may have removed that copy since.
+        Some(copy) if is_stray(*copy) && facts.ever_in(&route.to).any(|seen| seen == id) => false,
         Some(copy) => facts.records[*copy].age_rank() < facts.records[id].age_rank(),
         None => !facts.records[id].is_tombstone && !was_deleted_later(facts, &route.to, id),
     };
