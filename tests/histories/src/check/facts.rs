@@ -161,6 +161,8 @@ pub(crate) struct Reader {
     pub(crate) committed: Option<(Duration, Site)>,
     /// When a cluster could first tell that the group reads the topic: at its first join, or else at its first commit.
     pub(crate) known_since: Option<SystemTime>,
+    /// For a group without members: its first commit after a pause, in which nothing showed that it was still reading.
+    pub(crate) resumed_at: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
     /// The records that existed when a report said that the group was not moved.
@@ -262,7 +264,7 @@ pub(crate) struct Facts {
     pub(crate) named: BTreeSet<Named>,
     /// The offsets of which a report has said that groups continue after them. They must still be copied.
     pub(crate) passed_by_groups: BTreeSet<Named>,
-    /// The groups that a running move has sent on before their offsets, each with its `known_since`. The report decides whether
+    /// The groups that a running move has sent on before their offsets, each with its `known_since` or `resumed_at`. The report decides whether
     /// the move could know of them.
     pub(crate) early_starts: Vec<(Option<SystemTime>, Failure)>,
     /// The notes and gaps of all reports.

@@ -159,7 +159,8 @@ impl Applications {
         match failure {
             Some(failure) if is_planned_move_running => {
                 let facts = &mut *stage.facts();
-                facts.early_starts.push((facts.readers[&(group, topic)].known_since, failure));
+                let reader = &facts.readers[&(group, topic)];
+                facts.early_starts.push((reader.known_since.max(reader.resumed_at), failure));
             }
             failure => stage.fail(failure)?,
         }

@@ -142,6 +142,7 @@ pub(super) struct Reading {
 }
 
 impl Reading {
+    const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
     const POLL: Duration = Duration::from_millis(700);
     const JOIN_LIMIT: Duration = Duration::from_secs(15);
 
@@ -198,7 +199,12 @@ impl Reading {
         {
             let readers = &mut self.facts.borrow_mut().readers;
             let reader = readers.entry((self.group, self.topic)).or_default();
-            reader.committed = Some((self.began.elapsed(), self.site));
+            let now = self.began.elapsed();
+            let has_paused = reader.committed.is_none_or(|(at, _)| now > at + Self::COMMIT_INTERVAL);
+            if self.group == Group::Archive && has_paused {
+                reader.resumed_at = Some(SystemTime::now());
+            }
+            reader.committed = Some((now, self.site));
             reader.known_since.get_or_insert_with(SystemTime::now);
         }
         sleep(self.stays).await;
