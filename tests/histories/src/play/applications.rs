@@ -320,7 +320,11 @@ impl Place {
         if stage.facts().setup.authorizer != Authorizer::None {
             let acls = [acl::READ, acl::WRITE, acl::ALL].map(|operation| allow(user, &self.name, operation));
             self.admin.delete_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
-            self.note_right(stage, user, &[]);
+            // If a failover has not brought the user's ACLs, there was nothing to delete, and the old side still has them.
+            let is_known = stage.facts().topics[&self.topic].rights.contains_key(&user);
+            if is_known || !stage.facts().has(Circumstance::Failover) {
+                self.note_right(stage, user, &[]);
+            }
         }
         Ok(())
     }
