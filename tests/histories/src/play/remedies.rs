@@ -293,6 +293,14 @@ impl Remedies {
                     for command in [TopicCommand::Recopy].into_iter().chain(reset) {
                         stage.tell(Command::Topic { flow, topic, command });
                         let Err(problem) = change_topic(stage, flow, topic, command).await.0 else { break };
+                        if let Some(&[way_back]) = quoted_command(&problem, "strait flow delete ").as_deref()
+                            && stage.facts().topics[&topic].producers_at == flow.source
+                            && self.attempt(format!("delete {way_back}")) == Some(false)
+                        {
+                            stage.tell(format_args!("$ strait flow delete {way_back}"));
+                            drop(stage.call(Method::DELETE, &format!("flows/{way_back}"), Value::Null).await);
+                            self.attempts.remove(&format!("{flow} {name} {state}"));
+                        }
                         self.needs_failback |= problem.contains("fail back first");
                         self.advised_move = advised_move(&problem);
                         // The refusal has named a move, after which the recopy gets one more attempt.
