@@ -57,7 +57,7 @@ impl FailoverOperations {
                     warn!(
                         flow,
                         error,
-                        "failed to complete a move at a cluster that was unreachable earlier, retrying"
+                        "failed to complete a move at a cluster that was unreachable or refused a step earlier, retrying"
                     );
                 }
             }
@@ -94,7 +94,7 @@ impl FailoverOperations {
             return Ok(());
         }
         let too_slow =
-            |limit: Duration| NotDone::not_yet(format!("{} did not answer within {limit:?}", flow.source));
+            |limit: Duration| NotDone::not_yet(format!("a cluster did not answer within {limit:?}"));
         let finished = match self.unguarded(flow, &record) {
             Some(unfinished) if self.take(&flow.id()) => {
                 let limit = self.context.scale(flow).apply(ATTEMPT_LIMIT);
@@ -138,9 +138,23 @@ impl FailoverOperations {
         let is_done = |part| context.control.intact_document(&id, part).as_ref() == Some(&operation.id);
         let mut since = Aftermath::default();
         since.is_source_up = !context.is_away(&flow.source);
-        (since.is_opened, since.is_closed) =
-            (is_done(GUARDED) || is_done(OPENED), is_done(GUARDED) || has_reversed);
+        since.is_opened = is_done(GUARDED) || is_done(OPENED) || self.may_have_moved_on(flow, &operation);
+        since.is_closed = is_done(GUARDED) || has_reversed;
         Duty::due(&operation, since).map(|duty| (operation, duty))
+    }
+
+    /// Whether a later operation of another pair concerns the cluster that this one could not open. Its clients may have left by now.
+    fn may_have_moved_on(&self, flow: &Flow, operation: &Operation) -> bool {
+        let Some(side) = Duty::of(operation).and_then(|duty| duty.opens) else { return false };
+        let cluster = if side == Side::Source { &flow.source } else { &flow.target };
+        let applied = self.context.control.applied_flows();
+        let others = applied
+            .flows
+            .iter()
+            .filter(|other| other.source == *cluster && other.pair_id() != flow.pair_id());
+        others
+            .filter_map(|other| self.context.active_record(other).ok()?)
+            .any(|record| record.supersedes(operation))
     }
 
     async fn finish(
@@ -186,7 +200,7 @@ impl FailoverOperations {
             flow = operation.flow,
             operation = operation.id,
             found = found.join("; "),
-            "a cluster is reachable again, so Strait applied the remaining steps of the failover operation to it"
+            "Strait has carried out steps that a failover operation could not complete at the time"
         );
         Ok(())
     }
