@@ -22,14 +22,14 @@ fn clients_move_along_a_chain_one_cluster_at_a_time() -> Result<()> {
     let mut strait = Strait::start(world.folder(), &plan)?;
     await_records(&north, "west.east.orders", 10)?;
     let only_copy = Some("east.orders is a copy of a topic at east");
-    for (flow, kind, refusal) in [
-        ("west--north", "promote", only_copy),
-        ("east--west", "promote", None),
-        ("west--north", "promote", None),
-        ("east--west", "failback", Some("the clients of east.orders have moved to north")),
-        ("west--north", "failback", None),
-        ("east--west", "failback", None),
-        ("west--north", "promote", only_copy),
+    for (flow, kind, refusal, active) in [
+        ("west--north", "promote", only_copy, "east"),
+        ("east--west", "promote", None, "west"),
+        ("west--north", "promote", None, "north"),
+        ("east--west", "failback", Some("the clients of east.orders have moved to north"), "north"),
+        ("west--north", "failback", None, "west"),
+        ("east--west", "failback", None, "east"),
+        ("west--north", "promote", only_copy, "east"),
     ] {
         if kind == "promote" && refusal.is_none() {
             strait.wait_answer(&format!("/v1/flows/{flow}/readiness"), |readiness| {
@@ -43,6 +43,9 @@ fn clients_move_along_a_chain_one_cluster_at_a_time() -> Result<()> {
                 ensure!(refusal.is_none() && report["result"] == "passed", "{kind} of {flow}: {report:#}");
             }
         }
+        let side = strait.get("/v1/flows/east--west/active?topic=orders")?;
+        ensure!(side["cluster"] == active && side["groups_cluster"] == active, "{kind} of {flow}: {side:#}");
+        ensure!(side["side"].is_null() == (active == "north"), "{kind} of {flow}: {side:#}");
     }
     Ok(())
 }
