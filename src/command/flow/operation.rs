@@ -502,7 +502,7 @@ pub(super) fn follow(
             told += 1;
         }
         let now = operation["waits_for"].as_str().unwrap_or_default();
-        if now != waits && !now.is_empty() && Instant::now() >= quiet_until {
+        if now != waits && !now.is_empty() && silent_since.is_none() && Instant::now() >= quiet_until {
             output::tell(&format!("waits: {now}"));
             (waits, quiet_until) = (now.to_owned(), Instant::now() + WAITS_INTERVAL);
         }
