@@ -247,7 +247,7 @@ impl Control {
                 let (id, source, role) = (&other.id, &sides.flow.source, self.role(&other.id));
                 let advice = match role.is_held && role.is_settled_way_back() {
                     true => format!(
-                        ". That flow rests. If {source} has those records, as it does after clients have moved back there, run \
+                        ". That is a reverse flow which copies nothing at present. If {source} has its records, as it does after clients have moved back there, run \
                          `strait flow delete {id}` first; the next move creates it again"
                     ),
                     false => String::new(),
