@@ -281,8 +281,10 @@ pub(crate) struct Facts {
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
-    /// The clusters that have lost all their data since a daemon last ran.
-    pub(crate) emptied_unseen: BTreeSet<Site>,
+    /// The clusters that may store the record of a move, because they have run beside a daemon since clients first moved.
+    pub(crate) aware_of_moves: BTreeSet<Site>,
+    /// The same at the time of each cluster's last snapshot.
+    pub(crate) aware_in_snapshot: BTreeSet<Site>,
     /// The clusters at which a producer has aborted a transaction after clients had left.
     pub(crate) aborted_strays: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
@@ -356,7 +358,8 @@ impl Facts {
             unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
-            emptied_unseen: BTreeSet::new(),
+            aware_of_moves: BTreeSet::new(),
+            aware_in_snapshot: BTreeSet::new(),
             aborted_strays: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,

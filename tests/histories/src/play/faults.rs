@@ -25,7 +25,14 @@ const DISCOVERY_TIME: Duration = Duration::from_millis(2_900);
 pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
     let lines = &stage.world.lines;
     match *fault {
-        Fault::Snapshot(site) => return stage.world.snapshot(site),
+        Fault::Snapshot(site) => {
+            {
+                let facts = &mut *stage.facts();
+                facts.aware_in_snapshot.retain(|other| *other != site);
+                facts.aware_in_snapshot.extend(facts.aware_of_moves.get(&site));
+            }
+            return stage.world.snapshot(site);
+        }
         Fault::Refuse(site, refusal) => {
             lines.refuse(site, refusal);
             stage.note(Circumstance::Refusal);
@@ -63,24 +70,24 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
 
 async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
     let is_restarted = stage.world.run(process, disk).await?;
-    let is_unwatched = !stage.world.has_living_daemon();
-    if !is_unwatched {
-        stage.facts().emptied_unseen.clear();
-    }
     let (Process::Broker(site), true) = (process, is_restarted && disk != Disk::Whole) else {
         return Ok(());
     };
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
     stage.facts().rebuilt.extend((disk == Disk::Rebuilt).then_some(site));
-    if matches!(disk, Disk::Empty | Disk::Rebuilt) && is_unwatched {
-        let facts = &mut *stage.facts();
-        facts.emptied_unseen.insert(site);
-        if facts.emptied_unseen == facts.setup.sites() {
-            facts.forget_moves();
-        }
-    }
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
+        {
+            let facts = &mut *stage.facts();
+            if disk != Disk::Snapshot || !facts.aware_in_snapshot.contains(&site) {
+                facts.aware_of_moves.remove(&site);
+            } else {
+                facts.aware_of_moves.insert(site);
+            }
+            if facts.aware_of_moves.is_empty() && !stage.world.has_living_daemon() {
+                facts.forget_moves();
+            }
+        }
         stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |flow| flow.target == site);
     }
     allow_transactions(stage, site).await

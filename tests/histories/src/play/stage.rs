@@ -172,6 +172,9 @@ impl Stage {
         )?;
         let mut failures = self.observer.look(&self.world, &self.shared_facts).await?;
         self.note_calm();
+        if self.world.has_living_daemon() && self.facts().has(Circumstance::Move) {
+            self.facts().aware_of_moves.extend(self.world.admins().keys());
+        }
         self.facts().schemas.at = self
             .world
             .registries
