@@ -8,7 +8,7 @@ use strum::VariantArray;
 
 use super::applications::Applications;
 use super::cleaner::{AWAITS_CLEANER, CLEANING, shorten_lag_of_original};
-use super::observer::evaluate_readiness;
+use super::observer::{evaluate_readiness, read_cluster};
 use super::operations::await_operation;
 use super::operator::Operator;
 use super::remedies::Remedies;
@@ -133,6 +133,10 @@ async fn probe(stage: &mut Stage, applications: &mut Applications) -> Result<()>
         });
         if waited > PATIENCE || waited > NOTICE && (silence.is_none() || has_next_step && !awaits_timeout) {
             evaluate_readiness(&stage.world, &stage.shared_facts).await?;
+            // The logs must not be older than the health that they are compared with.
+            for &site in stage.world.admins().keys() {
+                read_cluster(&stage.world, &stage.shared_facts, site).await?;
+            }
             let failures = {
                 let facts = stage.facts();
                 [check_protection(&facts, first).err().flatten(), check_open_sides(&facts)]
