@@ -30,7 +30,9 @@ fn attention(facts: &Facts) -> Option<String> {
         ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
     facts.status.flows.iter().find_map(|(daemon, flow)| {
         let (pair, state) = (flow.pair(), flow.state.as_str());
-        let names_owner = state == "standby" && flow.errors.iter().all(|error| error.subject == "owner");
+        // If a flow has several shards, each of the daemons may own some of them.
+        let names_owner = (state == "standby" || state == "running" && !flow.errors.is_empty())
+            && flow.errors.iter().all(|error| error.subject == "owner");
         if flow.last_error.is_some() && !names_owner || !WITHOUT_PROBLEM.contains(&state) {
             return Some(format!(
                 "{pair} is {state}: {}",
