@@ -143,6 +143,8 @@ pub(crate) struct TopicFacts {
     pub(crate) deleted: Option<(Site, Duration)>,
     /// When a flow was last seen copying it.
     pub(crate) copied_at: Option<Duration>,
+    /// When an operator last reset a flow to its earliest record.
+    pub(crate) reset_at: Option<Duration>,
     /// The permissions that are certain.
     pub(crate) rights: BTreeMap<User, Right>,
 }
@@ -308,6 +310,7 @@ impl Facts {
             changed_at: None,
             deleted: None,
             copied_at: None,
+            reset_at: None,
             rights: BTreeMap::new(),
         };
         let flows = || setup.flows.iter();

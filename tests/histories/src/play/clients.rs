@@ -19,6 +19,8 @@ use crate::world::LARGEST_BATCH_BYTES;
 const ID_HEADER: &str = "id";
 /// The age of `Records::Old`.
 pub(super) const OLD: Duration = Duration::from_secs(2 * 86_400);
+/// A flow carries a reset out within this time, and may copy further records before that.
+const RESET_TIME: Duration = Duration::from_secs(1);
 /// Few keys, so that each is written often.
 const KEYS: usize = 3;
 
@@ -99,6 +101,7 @@ impl Writing {
         let log = LogId { site: self.site, name: self.name.clone(), partition };
         let mut written =
             Written { key, is_private: id % 5 == 4, ..Written::new(topic, log, stay, self.began.elapsed()) };
+        written.may_repeat = facts.topics[&topic].reset_at.is_some_and(|at| written.at < at + RESET_TIME);
         let is_oversized = is_last && records == Records::Oversized;
         written.is_tombstone = topic.is_compacted() && id % 7 == 6 && !is_oversized;
         // A producer that outlasts a move is as stray as one that begins at the old side.

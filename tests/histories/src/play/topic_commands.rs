@@ -40,6 +40,9 @@ pub(super) async fn change_topic(
     let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
     if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
         let facts = &mut *stage.facts();
+        if command == ResetToEarliest {
+            facts.topic(topic).reset_at = Some(stage.now());
+        }
         let (is_latest, is_deleted) = (facts.has(Circumstance::Latest), matches!(command, Recopy | Prune));
         facts.circumstances.insert(if is_deleted || verb == "reset" || command == Skip {
             Circumstance::Recopy
