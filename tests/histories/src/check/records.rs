@@ -52,9 +52,25 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
             || record.not_expected_at.contains(&route.to.site)
             || named.contains(id)
             || has_come_back;
-        record.fate == Fate::Acknowledged && !is_excused && !(record.is_private && route.flow.has_filter)
+        record.fate == Fate::Acknowledged && !is_excused && !is_filtered(facts, route, record)
     });
     absent
+}
+
+/// Whether a filter keeps the record from the route's end. That may be the filter of another flow, if that flow has brought the record's
+/// origin to the same topic, or if the end has lost the record and was refilled from that flow's target.
+fn is_filtered(facts: &Facts, route: &Route<'_>, record: &Written) -> bool {
+    let site = route.to.site;
+    let drops = |flow: &Flow| {
+        let is_first_path = flow.pair.target == site
+            && flow.naming == Naming::Identity
+            && flow.pair.source == record.log.site;
+        let has_refilled = flow.pair.source == site
+            && facts.moved.contains(&flow.pair)
+            && record.destroyed_at.contains(&site);
+        flow.has_filter && (flow.pair == route.flow.pair || is_first_path || has_refilled)
+    };
+    record.is_private && facts.setup.flows.iter().any(drops)
 }
 
 fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<&Log>) -> Vec<RecordId> {
