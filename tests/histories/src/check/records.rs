@@ -167,7 +167,16 @@ fn is_repeat_announced(facts: &Facts, log: &LogId, origin: Site) -> bool {
                 .is_some_and(|reason| ["recreated", "truncated", "diverged"].contains(&reason))
     });
     let feeds_log = |site: &Site| *site == log.site || facts.has(Circumstance::Graph);
-    has_restarted || log.site != origin && facts.may_repeat_at.iter().any(feeds_log)
+    let is_reported = facts.logs.keys().any(|refilled| {
+        is_of_topic(refilled)
+            && refilled.partition == log.partition
+            && feeds_log(&refilled.site)
+            && facts.notes.iter().any(|gap| {
+                gap.contains(&format!("written to {} before the refill began", refilled.site))
+                    && gap.contains(&format!(" {}-{} (", refilled.name, refilled.partition))
+            })
+    });
+    has_restarted || is_reported || log.site != origin && facts.may_repeat_at.iter().any(feeds_log)
 }
 
 pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
