@@ -244,7 +244,18 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
     facts.ever_in(id).find_map(|newer| {
         let record = &facts.records[newer];
         let older = *last.get(&record.key)?;
-        let may_be_lost = record.may_vanish && !log.records().any(|present| present == newer);
+        // If the active cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
+        let is_withdrawn = || {
+            record.destroyed_at.contains(&record.log.site)
+                && facts.named.iter().any(|named| {
+                    (named.flow.target, named.reason.as_deref()) == (id.site, Some("diverged"))
+                        && facts
+                            .ever_at(&named.log, named.first_offset..=named.last_offset)
+                            .any(|lost| lost == newer)
+                })
+        };
+        let may_be_lost =
+            record.may_vanish && (!log.records().any(|present| present == newer) || is_withdrawn());
         let is_excused = record.is_optional
             || may_be_lost
             || record.not_expected_at.contains(&id.site)
