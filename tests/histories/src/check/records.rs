@@ -86,7 +86,11 @@ fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<
     let is_missing = |&(key, id): &(u8, RecordId)| match copied.get(&key) {
         // A stray write may have replaced the copy, and the cleaner may have removed that copy since.
         Some(copy) if is_stray(*copy) && facts.ever_in(&route.to).any(|seen| seen == id) => false,
-        Some(copy) => facts.records[*copy].age_rank() < facts.records[id].age_rank(),
+        Some(copy) => {
+            facts.records[*copy].age_rank() < facts.records[id].age_rank()
+                && !(has_no_order(facts, &route.to, (*copy, id))
+                    && facts.ever_in(&route.to).any(|seen| seen == id))
+        }
         None => !facts.records[id].is_tombstone && !was_deleted_later(facts, &route.to, id),
     };
     last.into_iter().filter(is_missing).map(|(_, id)| id).collect()
@@ -272,13 +276,16 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
     })
 }
 
-/// A cluster that lost its log no longer orders its earlier records before its later ones. If two flows write to a log, one of them
-/// can bring a surviving copy of an earlier record after the other has brought a later one.
+/// A cluster that lost its log no longer orders its earlier records before its later ones, and unsent records have no order with those
+/// of the next cluster. If two flows write to a log, one of them can bring such an earlier record after the other has brought a later one.
 fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
+    let mut counted = facts.named.iter().filter(|named| named.reason.is_none());
+    let is_unsent = counted
+        .any(|named| facts.ever_at(&named.log, named.first_offset..=named.last_offset).any(|id| id == older));
     let (older, newer) = (&facts.records[older], &facts.records[newer]);
     let writes_to_log = |flow: &&Flow| flow.pair.target == log.site && flow.naming == Naming::Identity;
     older.stay < newer.stay
-        && older.destroyed_at.contains(&older.log.site)
+        && (older.destroyed_at.contains(&older.log.site) || is_unsent)
         && facts.setup.flows.iter().filter(writes_to_log).count() > 1
 }
 
