@@ -157,7 +157,10 @@ impl Observer {
                     .borrow_mut()
                     .named
                     .extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-                facts.borrow_mut().notes.extend(report.findings.gaps);
+                facts
+                    .borrow_mut()
+                    .notes
+                    .extend(report.findings.gaps.into_iter().chain(report.findings.not_covered));
                 self.awaiting_reverse.retain(|other| *other != flow);
             }
         }
