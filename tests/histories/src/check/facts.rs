@@ -133,7 +133,7 @@ impl Written {
 pub(crate) struct TopicFacts {
     pub(crate) producers_at: Site,
     pub(crate) consumers_at: Site,
-    /// The clusters at which its producers have ever worked.
+    /// The clusters to which its producers have moved, and from which they have not failed back.
     pub(crate) visited: BTreeSet<Site>,
     /// Strait has closed the old side, and not yet opened the new one.
     pub(crate) is_closed: bool,

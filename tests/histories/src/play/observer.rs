@@ -392,6 +392,10 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
         state.is_closed = active.cluster.is_none();
         state.consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
         if let Some(site) = active.cluster.filter(|site| *site != state.producers_at) {
+            // A later failback does not concern a topic that has returned already.
+            if site == flow.source {
+                state.visited.remove(&flow.target);
+            }
             state.producers_at = site;
             state.visited.insert(site);
             facts.stay += 1;
