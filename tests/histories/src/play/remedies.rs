@@ -236,7 +236,10 @@ impl Remedies {
         else {
             return Ok(false);
         };
-        let Some(force) = self.attempt(format!("{operation} {flow}")) else { return Ok(false) };
+        // The runbook's attempts may have met a reverse that Strait had begun itself.
+        let Some(force) = self.attempt(format!("{operation} {flow} {}", printed.is_some())) else {
+            return Ok(false);
+        };
         let asked = Move { force, ..Move::plain(operation, flow) };
         stage.tell(asked);
         run_move(stage, applications, asked).await.map(|()| true)
