@@ -462,6 +462,20 @@ impl Facts {
         next.take(unseen.unwrap_or(0)).for_each(|(_, record)| record.may_vanish = true);
     }
 
+    /// A cluster loses its records of `only` one topic, or of all. No look can find the stray records that it has just accepted.
+    pub(crate) fn forget_unseen_strays(&mut self, site: Site, only: Option<Topic>) {
+        const LOOK_TIME: Duration = Duration::from_secs(4);
+        let mut strays = self.records.iter().filter(|record| {
+            record.is_optional && record.log.site == site && record.fate == Fate::Acknowledged
+        });
+        let has_just_strayed = |record: &Written| {
+            record.at + LOOK_TIME > self.now && only.is_none_or(|only| only == record.topic)
+        };
+        if strays.all(has_just_strayed) {
+            self.strayed.retain(|flow| flow.source != site);
+        }
+    }
+
     /// A failover cannot bring the ACLs, offsets and deletions from just before it.
     pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
         let calm = self.calm;

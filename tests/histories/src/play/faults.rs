@@ -96,6 +96,7 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.circumstances.insert(Circumstance::Damage);
     facts.stay += 1;
+    facts.forget_unseen_strays(site, only);
     // A flow that has lost its positions begins at `latest` again.
     let is_latest = facts.has(Circumstance::Latest);
     let cleaned = facts.cleaned_tombstones(site);
@@ -173,6 +174,7 @@ async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
     let facts = &mut *stage.facts();
     facts.circumstances.insert(Circumstance::Expiry);
+    facts.forget_unseen_strays(site, Some(topic));
     for ((name, partition), start) in starts {
         facts.note_unseen_copies(&LogId { site, name, partition }, start.unwrap_or(0));
     }
