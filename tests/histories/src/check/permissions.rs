@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use strait_client::Acl;
 
+use super::answers::FlowStatus;
 use super::{Circumstance, Facts, Failure, Symptom, written_name};
 use crate::history::{Authorizer, Site, User};
 
@@ -70,6 +71,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     failures
 }
 
+/// Strait changes nothing at a cluster with a new id until a person has accepted it, and pages for the missing copy meanwhile.
+fn awaits_person(facts: &Facts, site: Site) -> bool {
+    let lacks_copy = |flow: &FlowStatus| {
+        flow.source == site && flow.inactive.as_ref().is_some_and(|inactive| inactive.lacks_copy)
+    };
+    facts.rebuilt.contains(&site) && facts.status.flows.iter().any(|(_, flow)| lacks_copy(flow))
+}
+
 pub(crate) fn check_open_sides(facts: &Facts) -> Option<Failure> {
     if !has_one_writable_side(facts)
         || facts.status.active.values().any(|active| active.split_brain_at_ms.is_some())
@@ -80,7 +89,9 @@ pub(crate) fn check_open_sides(facts: &Facts) -> Option<Failure> {
     writers.find_map(|(user, topic)| {
         let logs = facts.logs.keys().filter(|log| log.is_of(*topic));
         let open: BTreeSet<Site> = logs
-            .filter(|log| is_allowed(facts, log.site, user, &log.name, acl::WRITE))
+            .filter(|log| {
+                is_allowed(facts, log.site, user, &log.name, acl::WRITE) && !awaits_person(facts, log.site)
+            })
             .map(|log| log.site)
             .collect();
         let sites = Vec::from_iter(open.iter().map(Site::to_string)).join(" and ");
