@@ -436,3 +436,25 @@ fn a_failback_opens_a_second_cluster_only_for_topics_that_have_been_at_its_targe
         assert_eq!(third_cluster(&facts, Move::plain(Operation::Promote, FLOW)), Some(Site::North));
     }
 }
+
+#[test]
+fn only_a_report_that_names_the_partition_excuses_its_repeats() {
+    let mut facts = copied(Topic::Orders, &[0, 1, 1, 2]);
+    let report = |partition| format!("written to west before the refill began: orders-{partition} (1)");
+    facts.notes.insert(report(1));
+    assert_eq!(symptoms(&facts), [Symptom::DoubledRecord]);
+    facts.notes.insert(report(0));
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn a_warning_stays_due_for_stray_records_that_were_there_long_enough() {
+    for (lost_after_seconds, is_due) in [(3, false), (4, true)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.records[2].is_optional = true;
+        facts.strayed.insert(FLOW);
+        facts.now = Duration::from_secs(lost_after_seconds);
+        facts.forget_unseen_strays(East, None);
+        assert_eq!(facts.strayed.contains(&FLOW), is_due, "{lost_after_seconds}");
+    }
+}
