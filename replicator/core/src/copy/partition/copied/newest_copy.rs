@@ -5,7 +5,7 @@
 
 use super::Copied;
 use crate::copy::identity::Origin;
-use crate::copy::position::{Sequence, TargetEnd};
+use crate::copy::position::TargetEnd;
 
 /// What is known of the last record that the target acknowledged outside a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,13 +28,12 @@ impl Copied {
         self.newest_copy = NewestCopy::At { origin, target_offset: self.position.target_offset - 1 };
     }
 
-    /// Whether the position lies directly behind a copy of which only its map tells, as after a restart. With equal offsets, the map also
-    /// has the offsets that markers fill.
+    /// Whether the position lies directly behind a copy of which only its map tells, as after a restart or a transaction. With equal
+    /// offsets, the map also has the offsets that markers fill.
     pub(in crate::copy::partition) fn ends_with_unseen_copy(&self) -> bool {
         let (position, mapped) = (&self.position, self.map.begin().target..self.map.end().target);
         self.newest_copy == NewestCopy::Unknown
             && position.alignment.is_none()
-            && position.sequences.iter().any(|(_, sequence)| sequence != Sequence::FIRST)
             && !mapped.is_empty()
             && mapped.end == position.target_offset
     }
