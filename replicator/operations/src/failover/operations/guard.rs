@@ -14,7 +14,6 @@ use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::outcome::NotDone;
-use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way};
 use crate::control::Document;
@@ -176,10 +175,7 @@ impl FailoverOperations {
             let opened = match operation.id == record.operation {
                 true => steps.open(side, self, operation, &mut findings).await?,
                 // A later operation may have begun to copy from this side, so it is too late for a jump or a switch point.
-                false => {
-                    let schemas = steps.open_schemas(side, operation, &mut findings).await;
-                    with_schemas(steps.let_in(side, operation, &mut findings).await?, schemas)?
-                }
+                false => steps.let_in(side, operation, &mut findings).await??,
             };
             found.push(opened.found);
             steps.store(OPENED, &operation.id).await?;

@@ -202,10 +202,10 @@ impl Steps {
             self.mark_opposite_switch_point().await?;
         }
         // Neither that hold nor a registry may keep producers out, so their errors come last.
-        let schemas = self.open_schemas(side, operation, findings).await;
         let opened = self.let_in(side, operation, findings).await?;
-        let opened =
-            jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
+        let opened = opened.map(|opened| {
+            jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened))
+        });
         if operation.kind == OperationKind::Failover && moves_clients {
             // Producers no longer wait, so a large flow may take its time.
             let scale = self.scale();
@@ -225,15 +225,21 @@ impl Steps {
                 ));
             }
         }
-        held.and(with_schemas(opened, schemas))
+        held.and(opened)
     }
 
-    /// Lets applications write at a side.
-    pub(super) async fn let_in(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+    /// Lets applications write at a side. The inner error is that of its Schema Registry, which does not keep them out.
+    pub(super) async fn let_in(
+        &self,
+        side: Side,
+        operation: &Operation,
+        findings: &mut Findings,
+    ) -> Result<Tried, NotDone> {
+        let schemas = self.open_schemas(side, operation, findings).await;
         let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
         self.serve_clients(side).await?;
         age_limits::restore(self, side, findings).await?;
-        Ok(opened)
+        Ok(with_schemas(opened, schemas))
     }
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
