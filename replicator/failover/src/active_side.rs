@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::copy::{Feed, Route};
 
-use crate::operation::{Operation, OperationState, Side, Step, Superseded};
+use crate::operation::{Next, Operation, OperationKind, OperationState, Options, Side, Step, Superseded};
 use crate::topic_set::TopicSet;
+
+const LOST_RESULT: &str = "this step was done, but its result was lost";
 
 /// The record of the active side. Unknown fields are ignored, so that a later version can add some.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -282,6 +284,54 @@ impl ActiveRecord {
         }
     }
 
+    /// Takes an operation forward to the step that opens its destination, if this record says that it has been there. The cluster that
+    /// stores the operation has then lost its last versions, and an abort would open a second cluster. Returns how many steps it passes.
+    pub fn restore_progress(&self, operation: &mut Operation, now_ms: i64) -> usize {
+        if self.term_begun_by != operation.id
+            || operation.state.has_ended()
+            || operation.steps.iter().any(|begun| begun.step.is_final())
+        {
+            return 0;
+        }
+        (operation.state, operation.aborted_because) = (OperationState::Running, None);
+        let mut passed = 0;
+        while let Next::Do(step) = operation.next() {
+            operation.begin(step, now_ms);
+            if step.is_final() {
+                break;
+            }
+            operation.finish(LOST_RESULT.to_owned(), true, now_ms);
+            passed += 1;
+        }
+        passed
+    }
+
+    /// If a promote has closed the source, and its target has since lost it, returns that promote as one that is being aborted. Nothing else
+    /// would open the source again. `stored` is the newest operation of the flow that the target still has.
+    pub fn lost_promote(
+        &self,
+        stored: Option<&Operation>,
+        is_two_way: bool,
+        now_ms: i64,
+    ) -> Option<Operation> {
+        let options = Options { deny_writes: self.denies_writes, ..Options::default() };
+        let mut promote =
+            Operation::new(&self.flow(), OperationKind::Promote, options, self.operation_started_at_ms);
+        if self.writes.is_some()
+            || self.operation != promote.id
+            || stored.is_some_and(|stored| stored.started_at_ms >= promote.started_at_ms)
+        {
+            return None;
+        }
+        (promote.already_moved, promote.reverse_ran) = (self.moved_topics.clone(), is_two_way);
+        for (step, has_changed) in [(Step::PauseReverse, is_two_way), (Step::CloseSource, true)] {
+            promote.begin(step, self.since_ms);
+            promote.finish(LOST_RESULT.to_owned(), has_changed, self.since_ms);
+        }
+        promote.abort(format!("{} has lost the operation", self.target), now_ms).ok()?;
+        Some(promote)
+    }
+
     /// Whether a later operation has taken the place of this one.
     pub fn supersedes(&self, operation: &Operation) -> bool {
         self.operation_started_at_ms > operation.started_at_ms
@@ -319,7 +369,6 @@ impl ActiveRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::{Next, OperationKind, Options};
 
     const ENDS: (&str, &str) = ("east", "west");
 
@@ -541,6 +590,42 @@ mod tests {
         for (topic, cluster) in [("a", "west"), ("b", "east")] {
             let (writes, groups) = mirrored.sides_now(Some(topic), Some(&reverse));
             assert_eq!((writes, mirrored.cluster(groups)), (Some(groups), cluster), "{topic}");
+        }
+    }
+
+    #[test]
+    fn an_operation_that_has_opened_its_destination_is_never_repeated_from_an_earlier_step() {
+        let at = |step| advanced(begun(OperationKind::Promote, 1), Some(step));
+        for (recorded, stored, passed, can_abort) in [
+            (Step::Drain, Step::CloseSource, 0, true),
+            (Step::SyncGroups, Step::CloseSource, 3, false),
+            (Step::SyncGroups, Step::OpenTarget, 0, false),
+            (Step::Compare, Step::SyncGroups, 0, false),
+        ] {
+            let (record, mut operation) = (ActiveRecord::of(&at(recorded), ENDS, None), at(stored));
+            assert_eq!(record.restore_progress(&mut operation, 2), passed, "{recorded:?} and {stored:?}");
+            assert_eq!(operation.can_abort().is_ok(), can_abort, "{recorded:?} and {stored:?}");
+        }
+    }
+
+    #[test]
+    fn a_promote_that_its_target_has_lost_opens_the_source_again() {
+        let at = |kind, step| advanced(begun(kind, 5), Some(step));
+        let (draining, earlier) =
+            (at(OperationKind::Promote, Step::Drain), begun(OperationKind::Failback, 1));
+        for (recorded, stored, is_lost) in [
+            (&draining, None, true),
+            (&draining, Some(&earlier), true),
+            (&draining, Some(&draining), false),
+            (&at(OperationKind::Promote, Step::SyncGroups), None, false),
+            (&at(OperationKind::Failback, Step::DrainBack), None, false),
+        ] {
+            let lost = ActiveRecord::of(recorded, ENDS, None).lost_promote(stored, false, 9);
+            assert_eq!(
+                lost.map(|promote| promote.next()),
+                is_lost.then_some(Next::Undo(Step::OpenSource, 1)),
+                "{recorded:?}"
+            );
         }
     }
 }

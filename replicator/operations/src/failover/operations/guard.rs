@@ -8,6 +8,7 @@ use strait_failover::active_side::ActiveRecord;
 use strait_failover::duty::{Aftermath, Duty};
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
 use tokio::time::{sleep, timeout};
@@ -16,7 +17,7 @@ use tracing::{info, warn};
 use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way};
-use crate::control::Document;
+use crate::control::{Document, OPERATION};
 
 /// The id of the last operation whose duty was done.
 const GUARDED: &Document<String> = &Document::new("operation-guarded");
@@ -94,6 +95,9 @@ impl FailoverOperations {
         }
         let too_slow =
             |limit: Duration| NotDone::not_yet(format!("a cluster did not answer within {limit:?}"));
+        timeout(ATTEMPT_LIMIT, self.abort_lost_promote(flow, &record))
+            .await
+            .map_err(|_| too_slow(ATTEMPT_LIMIT))??;
         let finished = match self.unguarded(flow, &record) {
             Some(unfinished) if self.take(&flow.id()) => {
                 let limit = self.context.scale(flow).apply(ATTEMPT_LIMIT);
@@ -118,6 +122,36 @@ impl FailoverOperations {
         finished?;
         spread.map_err(|_| too_slow(ATTEMPT_LIMIT))?.map_err(NotDone::not_yet)?;
         copied_back.map_err(|error| NotDone::at_cluster(&flow.source, &error))?
+    }
+
+    /// Stores a promote again that its target has lost, so that a runner takes it back.
+    async fn abort_lost_promote(&self, flow: &Flow, record: &ActiveRecord) -> Result<(), NotDone> {
+        let (control, id) = (&self.context.control, flow.id());
+        let lost = || {
+            let is_two_way =
+                self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
+            record.lost_promote(
+                control.operation_at(&flow.target, &id)?.ok()?.as_ref(),
+                is_two_way,
+                unix_ms(),
+            )
+        };
+        if lost().is_none() {
+            return Ok(());
+        }
+        // This daemon may have read the source later than the target.
+        let _storing = self.lock_stored(&id).await;
+        control.read_documents(&id).await.map_err(NotDone::not_yet)?;
+        let is_current = self.context.active_record(flow).ok().flatten().as_ref() == Some(record);
+        if let Some(promote) = lost().filter(|_| is_current) {
+            control.write_document(&id, OPERATION, &promote).await.map_err(NotDone::not_yet)?;
+            warn!(
+                flow = id,
+                operation = promote.id,
+                "the target has lost a promote that had closed the source, so Strait aborts that promote"
+            );
+        }
+        Ok(())
     }
 
     /// What the last operation that has ended could not do, unless another one is running.

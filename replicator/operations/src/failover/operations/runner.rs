@@ -110,6 +110,7 @@ impl Runner {
     async fn carry_out(&mut self, lease: &Lease) -> Result<(), Stopped> {
         loop {
             self.steps.offset_maps.forget().await;
+            self.restore_progress().await?;
             match self.operation.next() {
                 Next::Do(step) => self.perform(lease, step).await?,
                 Next::Undo(step, place) => self.undo(lease, step, place).await?,
@@ -117,6 +118,19 @@ impl Runner {
             }
             self.keep(lease).await?;
         }
+    }
+
+    async fn restore_progress(&mut self) -> Result<(), Stopped> {
+        let Ok(flow) = self.steps.configured_flow() else { return Ok(()) };
+        let Ok(Some(record)) = self.context.active_record(&flow) else { return Ok(()) };
+        if record.restore_progress(&mut self.operation, unix_ms()) > 0 {
+            self.findings.note_gap(format!(
+                "{} lost the results of some steps after clients had moved, so it may have lost records too; run `strait flow verify`",
+                flow.target
+            ));
+            findings::keep(&self.context, &self.operation, &self.findings).await?;
+        }
+        Ok(())
     }
 
     async fn perform(&mut self, lease: &Lease, step: Step) -> Result<(), Stopped> {
