@@ -1,6 +1,7 @@
 //! What keeps an operation from beginning although it is its [turn](crate::turn).
 
 use crate::operation::{Direction, Operation, OperationKind, Side, Unsent};
+use crate::third_cluster::{Link, LinkKind, towards_clients};
 use crate::way_back::WayBack;
 
 /// The clients of a topic work at a third cluster, or beyond it.
@@ -15,6 +16,27 @@ pub struct Elsewhere {
     pub is_lost: bool,
     /// A failback is taking them there. It is stored at the origin, so it continues as soon as that cluster answers.
     pub are_failing_back: bool,
+    /// An operation is still taking them from there to the origin, which may lack the offsets of their groups.
+    pub are_arriving: bool,
+}
+
+impl Elsewhere {
+    /// `None` if the clients of the topic work at the origin of a move to `destination`, and no other pair is moving them.
+    pub fn of(topic: &str, links: &[Link<'_>], destination: &str) -> Option<Self> {
+        let at = |link: &Link<'_>| Self {
+            topic: topic.to_owned(),
+            cluster: link.cluster.to_owned(),
+            ..Self::default()
+        };
+        let away = towards_clients(links, destination).map(|link| Self {
+            have_left: link.kind == LinkKind::Outbound,
+            are_failing_back: link.departing_by == Some(OperationKind::Failback),
+            ..at(&link)
+        });
+        away.or_else(|| {
+            links.iter().find(|link| link.is_arriving).map(|link| Self { are_arriving: true, ..at(link) })
+        })
+    }
 }
 
 /// What is known about a pair of clusters, and about the flows around it, when an operation is asked for.
@@ -71,6 +93,7 @@ impl Admission {
         // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
         let is_allowed = |one: &Elsewhere| match one {
             Elsewhere { are_failing_back: true, .. } if !operation.is_emergency() => false,
+            Elsewhere { are_arriving: true, .. } => operation.is_emergency(),
             Elsewhere { have_left: true, .. } => options.force && one.is_lost,
             _ => may_move_copies,
         };
@@ -208,6 +231,15 @@ mod tests {
         let one = Elsewhere { are_failing_back: true, is_lost: true, ..Elsewhere::default() };
         for (operation, is_admitted) in [(forced(by_move(Promote)), false), (forced(by_move(Failover)), true)]
         {
+            let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
+            assert_eq!(verdict.is_ok(), is_admitted, "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_failover_begins_while_clients_are_still_arriving() {
+        let one = Elsewhere { are_arriving: true, ..Elsewhere::default() };
+        for (operation, is_admitted) in [(forced(by_move(Promote)), false), (by_move(Failover), true)] {
             let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
             assert_eq!(verdict.is_ok(), is_admitted, "{operation:?}");
         }

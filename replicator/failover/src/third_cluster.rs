@@ -16,6 +16,8 @@ pub struct Link<'a> {
     last_move: Option<(bool, i64)>,
     /// The operation that is taking them from the origin to that cluster.
     pub departing_by: Option<OperationKind>,
+    /// An operation is taking them from that cluster to the origin.
+    pub is_arriving: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,12 +44,7 @@ impl<'a> Link<'a> {
             let active = record.sides_of(name).0.map(|side| record.cluster(side));
             (active.is_some_and(|active| active != cluster), record.since_ms)
         });
-        Self { cluster, kind, last_move, departing_by: None }
-    }
-
-    /// The same link while an operation is taking the topic's clients from the origin to its cluster.
-    pub fn departing(self, kind: OperationKind) -> Self {
-        Self { departing_by: Some(kind), ..self }
+        Self { cluster, kind, last_move, departing_by: None, is_arriving: false }
     }
 }
 
@@ -154,6 +151,7 @@ mod tests {
                 kind,
                 last_move,
                 departing_by: None,
+                is_arriving: false,
             }));
             assert_eq!(towards_clients(&links, "north").map(|link| link.cluster), expected, "{case}");
         }

@@ -157,7 +157,9 @@ impl FailoverOperations {
                 surroundings.moving_elsewhere(&scoped, &copied),
                 surroundings.closed_at_destination(&scoped, &copied)
             );
-            if let Some(Elsewhere { topic, cluster, .. }) = origin.first().or(destination.first()) {
+            if let Some(Elsewhere { topic, cluster, .. }) =
+                origin.iter().chain(&destination).find(|one| !one.are_arriving)
+            {
                 warnings.push(format!(
                     "the producers of {topic} work at {cluster} or beyond it, so this operation opens a second cluster for that topic; \
                      move only consumers, unless {cluster} is lost"

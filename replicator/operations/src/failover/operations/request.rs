@@ -132,6 +132,10 @@ impl Asked {
                 "a failback is moving the clients of {topic} to {cluster}, so this operation would open a second cluster for that topic; \
                  wait for the failback to end, or abort it"
             )),
+            Refusal::SecondCluster(Elsewhere { topic, cluster, are_arriving: true, .. }) => OperationError::Undecided(format!(
+                "another operation is still moving the clients of {topic} from {cluster}, so the offsets of their groups may not have \
+                 arrived; wait for that operation to end"
+            )),
             Refusal::SecondCluster(Elsewhere { topic, cluster, have_left, .. }) => match have_left {
                 true => OperationError::ActiveElsewhere { topic, cluster },
                 false => OperationError::OnlyCopy { topic, cluster },

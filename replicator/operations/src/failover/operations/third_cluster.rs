@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_failover::admission::Elsewhere;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
-use strait_failover::third_cluster::{Link, LinkKind, towards_clients};
+use strait_failover::third_cluster::{Link, LinkKind};
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::configuration::{Flow, Routes};
 use tokio::time::timeout;
@@ -186,24 +186,20 @@ impl<'a> Surroundings<'a> {
                     } else {
                         LinkKind::Inbound
                     };
-                    let departure = running.as_ref().filter(|_| *cluster != self.destination).filter(
-                        |(moving, operation)| {
-                            let is_from_origin =
-                                (operation.flow == flow.id()) == (flow.source == self.origin);
-                            (operation.kind.leaves() == Side::Source) == is_from_origin
-                                && moving.contains(if is_from_origin { topic } else { name })
-                        },
-                    );
-                    let link = Link::new(kind, cluster, (topic, name), record.as_ref());
-                    Some(departure.map_or(link, |(_, operation)| link.departing(operation.kind)))
+                    let mut link = Link::new(kind, cluster, (topic, name), record.as_ref());
+                    if let Some((moving, operation)) =
+                        running.as_ref().filter(|_| *cluster != self.destination)
+                    {
+                        let is_from_origin = (operation.flow == flow.id()) == (flow.source == self.origin);
+                        if moving.contains(if is_from_origin { topic } else { name }) {
+                            link.is_arriving = (operation.kind.leaves() == Side::Source) != is_from_origin;
+                            link.departing_by = (!link.is_arriving).then_some(operation.kind);
+                        }
+                    }
+                    Some(link)
                 },
             );
-            let link = towards_clients(&Vec::from_iter(of_topic), self.destination)?;
-            let mut found = Elsewhere::default();
-            (found.topic, found.cluster) = (topic.clone(), link.cluster.to_owned());
-            found.have_left = link.kind == LinkKind::Outbound;
-            found.are_failing_back = link.departing_by == Some(OperationKind::Failback);
-            Some(found)
+            Elsewhere::of(topic, &Vec::from_iter(of_topic), self.destination)
         });
         let mut found = Vec::from_iter(found);
         for cluster in
