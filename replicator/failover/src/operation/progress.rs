@@ -185,6 +185,16 @@ impl Operation {
             && (running.kind != self.kind || running.flow != self.flow)
     }
 
+    /// The id of the failback or reverse that this failover has replaced while all clients were still at the target.
+    pub fn interrupted_return(&self) -> Option<&str> {
+        let Superseded { id, writes, groups } = self.supersedes.as_ref()?;
+        let is_return =
+            [OperationKind::Failback, OperationKind::Reverse].iter().any(|kind| id.ends_with(kind.as_str()));
+        let have_stayed =
+            *groups == Side::Target && *writes != Some(Side::Source) && self.moving() == TopicSet::ALL;
+        (is_return && have_stayed).then_some(id)
+    }
+
     /// Whether it moves only some topics of the flow, unless these are the last ones to leave the source.
     pub fn is_partial(&self) -> bool {
         !self.topics.is_empty() || self.already_returned.is_some() && self.kind.leaves() == Side::Target

@@ -228,3 +228,19 @@ fn only_a_planned_move_prepares_the_closing_of_the_side_that_clients_leave() {
         assert_eq!(Vec::from_iter(preparing), Vec::from_iter(expected), "{kind:?}");
     }
 }
+
+#[test]
+fn a_failover_continues_the_stay_at_the_target_only_if_no_client_has_left_it() {
+    let (source, target) = (Side::Source, Side::Target);
+    for (id, writes, groups, has_stayed) in [
+        ("1-failback", None, target, true),
+        ("1-reverse", Some(target), target, true),
+        ("1-failback", Some(source), target, false),
+        ("1-failback", None, source, false),
+        ("1-promote", None, target, false),
+    ] {
+        let supersedes = Some(Superseded { id: id.to_owned(), writes, groups });
+        let failover = Operation { supersedes, ..operation(OperationKind::Failover) };
+        assert_eq!(failover.interrupted_return(), has_stayed.then_some(id), "{failover:?}");
+    }
+}

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use strait_client::{Acl, Cluster};
-use strait_failover::operation::{Direction, OperationKind, Side};
+use strait_failover::duty::Duty;
+use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
 use strait_failover::permissions::{self, Applications, ClusterAcls};
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::acl_plan::{
@@ -163,6 +164,17 @@ impl Steps {
             .filter(|before| before.id.ends_with(OperationKind::Failback.as_str()))
             .map(|before| self.revoked_by(&before.id));
         Ok((&self.for_moving_topics(permissions).await? | &revoked.transpose()?.unwrap_or_default(), needs))
+    }
+
+    /// If a failover replaces a failback or a reverse before clients have left the target, returns the Write permissions which that
+    /// operation has removed there. The permissions of the source are older than the clients' stay, so they must not be granted again.
+    pub(super) fn revoked_during_stay(&self) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
+        let Some(interrupted) = self.asked.interrupted_return() else { return Ok(None) };
+        let mut moves = self.context.reported_operations(&self.id);
+        let arrival =
+            moves.find(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
+        let was_opened = arrival.and_then(|arrival| Duty::of(&arrival)?.opens).is_none();
+        (was_opened && self.have_groups_arrived()?).then(|| self.revoked_by(interrupted)).transpose()
     }
 
     async fn for_moving_topics(

@@ -62,10 +62,12 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
 /// Lets applications work at a side. `moves_clients` is false if the side is only opened again by an abort.
 pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, findings: &mut Findings) -> Tried {
     let (alias, cluster) = (&steps.alias(side)?, steps.cluster(side).await?);
-    let (mut write_permissions, needs) = match (moves_clients, steps.asked.kind) {
-        (false, _) => (steps.revoked()?, Needs::default()),
-        (true, OperationKind::Failover) => steps.needs_in_failover().await?,
-        (true, _) => steps.needs_at_destination().await?,
+    let revoked = if moves_clients { steps.revoked_during_stay()? } else { Some(steps.revoked()?) };
+    let moves_clients = revoked.is_none();
+    let (mut write_permissions, needs) = match (revoked, steps.asked.kind) {
+        (Some(revoked), _) => (revoked, Needs::default()),
+        (None, OperationKind::Failover) => steps.needs_in_failover().await?,
+        (None, _) => steps.needs_at_destination().await?,
     };
     if moves_clients && let Err(reason) = producer_ids::use_up(&cluster, &needs.producer_id_blocks).await {
         findings.note(format!("{alias} may give new producers the same producer ids as the producers that move there, so restart the \
