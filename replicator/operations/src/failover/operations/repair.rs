@@ -226,6 +226,8 @@ impl Steps {
         let source_cluster_id = leg.source_id().await?;
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
         let returned = self.leg(Direction::Back).await?.stored().await?;
+        let at_target =
+            leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
         let (mut positions, mut written) = (Vec::new(), Vec::new());
         let (earlier, mut removed) = (leg.stored().await?, Vec::new());
         for (place, position) in &earlier {
@@ -241,6 +243,16 @@ impl Steps {
                 continue;
             };
 
+            // Applications have deleted the remote topic, so the flow begins this partition as a new one.
+            if at_target
+                .topics
+                .get(&leg.remote_topic(&place.0))
+                .is_none_or(|topic| !topic.partitions.contains_key(&place.1))
+            {
+                let (flow, source_cluster_id) = (self.id.clone(), source_cluster_id.clone());
+                removed.push(Key::Position { flow, source_cluster_id, topic: place.0, partition: place.1 });
+                continue;
+            }
             // With equal offsets nothing is replayed, and the two logs agree as far as the refill has got.
             let refilled = returned
                 .get(&(leg.remote_topic(&place.0), place.1))
