@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::topic_set::TopicSet;
+use crate::{Offsets, Place};
 
 /// The last move of clients to the target.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -26,6 +27,9 @@ pub struct SwitchPoint {
     /// The offsets have yet to jump. If the jump is given up, these ends still tell older records from newer ones.
     #[serde(default)]
     pub is_before_jump: bool,
+    /// By remote topic and partition: the ends that were before the flow's position, because the target had lost copies.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    short_ends: BTreeMap<String, BTreeMap<i32, i64>>,
 }
 
 impl SwitchPoint {
@@ -50,9 +54,29 @@ impl SwitchPoint {
     }
 
     /// Forgets the remote topics that are not `at_target`. Their clients have returned, and the next move may leave them out.
-    pub fn retain(&mut self, at_target: &TopicSet) {
+    pub fn retain(&mut self, at_target: &TopicSet, operation: &str) {
+        // The second point of a failover follows its jump, which has hidden the short ends.
+        self.short_ends.retain(|topic, _| at_target.contains(topic) || self.operation == operation);
         self.ends.retain(|topic, _| at_target.contains(topic));
         self.topic_ids.retain(|topic, _| at_target.contains(topic));
+    }
+
+    /// Compares the `ends` of remote partitions with the offsets at which the flow's copies should end. Returns the number of offsets that
+    /// each short partition lacks.
+    pub fn note_short_ends(&mut self, ends: &Offsets, copied_until: &Offsets) -> Offsets {
+        let mut lacking = Offsets::new();
+        for (place, &end) in ends {
+            if let Some(until) = copied_until.get(place).filter(|until| **until > end) {
+                self.short_ends.entry(place.0.clone()).or_default().entry(place.1).or_insert(end);
+                lacking.insert(place.clone(), until - end);
+            }
+        }
+        lacking
+    }
+
+    /// Where a remote partition ended if it had lost copies.
+    pub fn short_end(&self, (topic, partition): &Place) -> Option<i64> {
+        self.short_ends.get(topic)?.get(partition).copied()
     }
 
     /// Whether the move is known to have left this topic out.

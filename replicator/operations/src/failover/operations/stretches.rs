@@ -50,8 +50,8 @@ pub(super) async fn account(
         facts.is_receiving = opposite.as_ref().is_some_and(|flow| !flow.paused);
         facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
         facts.arrived_at = arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1));
-        // A configured flow can have run after its target was opened, so only a loss that it has noticed counts, unless the
-        // target has lost its position too.
+        // A configured flow can have run after its target was opened, so only a loss that it or the failover has noticed counts, unless
+        // the target has lost its position too.
         let opened_at =
             received.filter(|_| is_way_back || sent.is_none() && was_target_lost).and_then(|at| {
                 let is_same_topic =
@@ -60,7 +60,10 @@ pub(super) async fn account(
             });
         let readable_until = opened_at.and(readable.get(&remote).copied());
         facts.remote_end =
-            [sent.and_then(|at| at.lost_at_target()), opened_at, readable_until].into_iter().flatten().min();
+            [sent.and_then(|at| at.lost_at_target()), opened.short_end(&remote), opened_at, readable_until]
+                .into_iter()
+                .flatten()
+                .min();
         let kept_until = match facts.remote_loss() {
             Some(end) => counterpart(steps, &place, &remote, end).await?,
             None => None,

@@ -7,9 +7,12 @@ use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::topic_set::TopicSet;
+use strait_replicator_flow::state_topic::Isolation;
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, Place, available_ends, ends_at, remote_set};
+use super::progress::{
+    Offsets, Place, available_ends, ends_at, named, newest_positions, remote_set, selection_of,
+};
 use super::steps::Steps;
 use crate::failover::pair::SWITCH_POINT;
 use crate::failover::way_back::with_moved_topics;
@@ -57,7 +60,7 @@ impl Steps {
                     .any(|topic| others.contains(topic)),
                 false => others == TopicSet::NONE,
             };
-            point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?);
+            point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?, &asked.id);
             if is_first {
                 self.forget_outdated_repair().await?;
                 point.begin_move(asked.started_at_ms);
@@ -74,8 +77,12 @@ impl Steps {
                         findings.note(reason);
                         point.is_complete = false;
                     }
-                    let known = ends.into_iter().filter_map(|(place, end)| Some((place, end?)));
-                    add_ends(&mut point, &self.cluster(Side::Target).await?, known.collect()).await;
+                    let known =
+                        Offsets::from_iter(ends.into_iter().filter_map(|(place, end)| Some((place, end?))));
+                    if asked.kind == OperationKind::Failover && asked.flow_ran {
+                        self.note_short_ends(&mut point, &known, findings).await?;
+                    }
+                    add_ends(&mut point, &self.cluster(Side::Target).await?, known).await;
                 }
                 Err(error) if asked.kind == OperationKind::Failover => {
                     findings
@@ -89,6 +96,43 @@ impl Steps {
         point.is_before_jump = is_before_jump;
         point.is_unplanned |= asked.kind == OperationKind::Failover;
         self.store(SWITCH_POINT, &point).await
+    }
+
+    /// A flow notices that its target has lost records only when it next writes there, and a failover does not wait for that.
+    async fn note_short_ends(
+        &self,
+        point: &mut SwitchPoint,
+        ends: &Offsets,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let (flow, target) = (self.flow()?, self.cluster(Side::Target).await?);
+        let (selection, known) = (selection_of(&flow)?, self.state(&flow.target));
+        let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
+        let copied_until = Offsets::from_iter(newest_positions(&state, &self.id).filter_map(
+            |((topic, partition), position)| {
+                let remote = selection.policy.remote_topic(flow.name_of_source(), &topic);
+                let is_current = selection.moves(&topic)
+                    && position.remote_topic().is_none_or(|written| written == remote);
+                is_current.then_some(((remote, partition), position.target_offset))
+            },
+        ));
+        let (mut lacking, metadata) = (point.note_short_ends(ends, &copied_until), target.metadata().await);
+        let missing = copied_until.keys().filter(|(topic, _)| !metadata.topics.contains_key(topic));
+        let mut missing =
+            point.note_short_ends(&missing.map(|place| (place.clone(), 0)).collect(), &copied_until);
+        if !missing.is_empty() {
+            // A position outlives a topic that was deleted at both clusters, so only those count that the flow was still copying.
+            let copied = self.context.status.flow(&self.id).into_iter().flat_map(|status| status.partitions);
+            lacking.extend(copied.filter_map(|one| missing.remove_entry(&(one.remote_topic, one.partition))));
+        }
+        if !lacking.is_empty() {
+            findings.note_gap(format!(
+                "{} had lost copies before the failover, so it lacks up to this many offsets: {}",
+                flow.target,
+                named(&lacking)
+            ));
+        }
+        Ok(())
     }
 
     /// A failback of a way back opens the target of the configured flow, whose next operation needs the same point as after a promote.
