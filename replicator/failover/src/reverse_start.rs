@@ -45,6 +45,8 @@ pub struct PartitionFacts {
     pub refilled_until: Option<i64>,
     /// The remote cluster may have accepted records of its own before the move, which the reverse flow has not copied.
     pub may_have_unsent: bool,
+    /// Without a position, the reverse flow would begin at `latest`, and so skip what clients have written since the move.
+    pub begins_at_latest: bool,
 }
 
 /// A new position for the reverse flow.
@@ -63,14 +65,23 @@ impl PartitionFacts {
     pub fn start(&self) -> Option<Start> {
         let at = |remote_offset| Start { remote_offset, refills: false, repeated: 0 };
         let Some(copied) = self.copied else {
-            // Applications have created the topic at both clusters. Without a position, the flow would refuse to shift its offsets.
-            return (self.keeps_offsets && self.home_end > 0 && self.returned.is_none()).then(|| at(0));
+            // If applications have created the topic at both clusters, a flow without a position would refuse to shift its offsets.
+            let start = match self.keeps_offsets && self.home_end > 0 {
+                true => Some(0),
+                false => self.begins_at_latest.then(|| self.switched_at.unwrap_or(0)),
+            };
+            return start.filter(|_| self.returned.is_none()).map(at);
         };
         if let Some(lost) = self.lost {
             let behind_damage =
                 self.returned.filter(|returned| (lost.home + 1..=self.home_end).contains(&returned.home));
             let repeated = behind_damage.map_or(0, |returned| returned.home - lost.home);
-            let remote_offset = if self.is_recreated { 0 } else { lost.remote };
+            // If the remote partition had lost copies too, new records have taken their offsets.
+            let reused_from = self.switched_at.filter(|at| {
+                *at < copied.remote && self.returned.is_none_or(|returned| returned.remote <= *at)
+            });
+            let remote_offset =
+                if self.is_recreated { 0 } else { lost.remote.min(reused_from.unwrap_or(i64::MAX)) };
             let is_complete = copied.home == 0
                 || self.has_refilled && lost.home == 0
                 || self.was_copying && self.refilled_until >= Some(copied.remote);
@@ -109,7 +120,13 @@ impl PartitionFacts {
             // Home has lost the position. It may have kept copies, which only the flow can count off.
             None if self.was_copying && earliest.is_none() && !self.keeps_offsets => None,
             // The flow then begins as it does in any new partition, and leaves the copies out by their producer id.
-            None if self.may_have_unsent && earliest.is_none() && !self.keeps_offsets => None,
+            None if self.may_have_unsent
+                && earliest.is_none()
+                && !self.keeps_offsets
+                && !self.begins_at_latest =>
+            {
+                None
+            }
             None => Some(at(first_new)),
         }
     }
@@ -173,6 +190,11 @@ mod tests {
             (PartitionFacts { copied: None, ..equal }, at(0)),
             (PartitionFacts { copied: None, home_end: 0, ..equal }, None),
             (PartitionFacts { copied: None, ..moved }, None),
+            (PartitionFacts { begins_at_latest: true, copied: None, ..moved }, at(1_020)),
+            (PartitionFacts { begins_at_latest: true, may_have_unsent: true, ..moved }, at(20)),
+            (PartitionFacts { begins_at_latest: true, copied: None, returned: point(5, 5), ..moved }, None),
+            (PartitionFacts { switched_at: Some(2), ..emptied }, refill(2, 0)),
+            (PartitionFacts { switched_at: Some(2), returned: point(9, 9), ..emptied }, refill(3, 0)),
             (emptied, refill(3, 0)),
             (PartitionFacts { has_refilled: true, ..emptied }, refill(3, 0)),
             (PartitionFacts { returned: point(2, 5), has_refilled: true, ..emptied }, None),

@@ -62,7 +62,11 @@ impl Steps {
         let is_new_cluster = forward.stored_topics().await?.is_empty();
         let recreated = recreated_partitions(&forward).await?;
         let (mut copied_twice, mut records) = (Offsets::new(), Vec::new());
-        for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys())) {
+        let begins_at_latest = back.flow.may_begin_at_latest();
+        let returning = remote_ends.keys().filter(|_| begins_at_latest);
+        let returning =
+            Vec::from_iter(returning.map(|(topic, partition)| (back.remote_topic(topic), *partition)));
+        for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys()).chain(&returning)) {
             let remote = (forward.remote_topic(&place.0), place.1);
             let (Some(topic), Some(end)) = (metadata.topics.get(&remote.0), remote_ends.get(&remote)) else {
                 continue;
@@ -97,6 +101,7 @@ impl Steps {
                 is_new_cluster || begun.get(&remote).is_some_and(|known| known.refill().end > 0);
 
             facts.was_copying = was_copying;
+            facts.begins_at_latest = begins_at_latest;
             let earlier_refill =
                 begun.get(&remote).filter(is_valid).map(StoredPosition::refill).unwrap_or_default();
             facts.refilled_until = damage
@@ -120,10 +125,10 @@ impl Steps {
                 && !start.refills
                 && facts.returned.is_some_and(|returned| returned.home <= facts.home_end);
             copied_twice.extend((start.repeated > 0).then(|| (place.clone(), start.repeated)));
-            // A running flow may have written behind the damage without storing a position there.
+            // A flow may have written behind the damage without storing a position there, or from a third cluster.
             let behind_damage =
                 damage.map(|damage| damage.lost_from..facts.home_end).filter(|offsets| !offsets.is_empty());
-            if let Some(offsets) = behind_damage.filter(|_| start.repeated == 0 && self.asked.reverse_ran)
+            if let Some(offsets) = behind_damage.filter(|_| start.repeated == 0)
                 && begins_with_copy(&forward, place, offsets.clone()).await?
             {
                 copied_twice.insert(place.clone(), offsets.end - offsets.start);
@@ -147,7 +152,7 @@ impl Steps {
             records.push((remote, position));
         }
         if !copied_twice.is_empty() {
-            findings.note_gap(format!("{flow} had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
+            findings.note_gap(format!("flows had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
         }
         // The source may also have lost records that were never copied, which only its end shows.
         if repair.is_some() || point.is_unplanned {
