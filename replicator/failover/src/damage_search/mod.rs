@@ -28,6 +28,8 @@ pub struct CopiedPartition {
     pub left_out: Vec<(i64, i64)>,
     /// The target offset at which the flow's map begins.
     pub map_begin: Option<i64>,
+    /// Where the target ended when it was opened for writes.
+    pub opened_at: Option<i64>,
     pub keeps_offsets: bool,
     pub copies_uncommitted: bool,
     /// The flow writes without a producer id, so its copies look like the records of applications.
@@ -81,10 +83,17 @@ impl<'a, E> Search<'a, E> {
         if lost_from == position.source_offset {
             return if may_have_crashed { self.lost_beyond(position).await } else { Ok(Finding::Intact) };
         }
-        let Some(mut damage) = self.refill_clues(lost_from).await?.damage(lost_from) else {
+        let (found, start) =
+            (self.refill_clues(lost_from).await?.damage(lost_from), self.start(Target).await?);
+        // The target has nothing from before the map if the flow began later in the log, as at `latest`.
+        let has_only_later_records = match self.partition.map_begin.filter(|_| found.is_none()) {
+            Some(begin) => self.first(View::stored(Target), start..begin).await?.is_none(),
+            None => false,
+        };
+        let Some(mut damage) = found.or(has_only_later_records.then(|| Damage::new(lost_from, start))) else {
             return Ok(Finding::Unmapped { lost_from });
         };
-        damage.refill_from = damage.refill_from.max(self.start(Target).await?);
+        damage.refill_from = damage.refill_from.max(start);
         let is_of_target = self.has_later_copy(lost_from, position.source_offset).await?;
         Ok(if is_of_target { Finding::LostAtTarget } else { Finding::Damaged(damage) })
     }
@@ -190,8 +199,19 @@ impl<'a, E> Search<'a, E> {
         }
         Ok(match record {
             Some(record) => Some((offset, self.judge(record.offset, Found::Record(record)).await?)),
-            None => None,
+            None => self.lost_commit_in(offset..until).await?.map(|lost| (lost, Probe::Differs)),
         })
+    }
+
+    /// With equal offsets, only the target shows that an uncommitted record among these offsets was committed when it was copied.
+    async fn lost_commit_in(&self, offsets: Range<i64>) -> Result<Option<i64>, E> {
+        if !self.partition.keeps_offsets || self.partition.copies_uncommitted {
+            return Ok(None);
+        }
+        let all = View { has_uncommitted: true, ..View::originals(Source) };
+        let Some(record) = self.first(all, offsets).await? else { return Ok(None) };
+        let probe = Probe::of(&Found::Record(record.clone()), &self.expected(record.offset).await?, None);
+        Ok((probe == Probe::Same).then_some(record.offset))
     }
 
     /// Reads an offset that was copied. `None` if compaction has removed its record.
@@ -208,7 +228,15 @@ impl<'a, E> Search<'a, E> {
     }
 
     async fn judge(&self, offset: i64, found: Found) -> Result<Probe, E> {
-        Ok(Probe::of(&found, &self.expected(offset).await?, self.partition.moved_at_ms))
+        let expected = self.expected(offset).await?;
+        // The flow has also passed the opposite flow's copies, which look like other records if the source has lost its state topic.
+        if let (Found::Record(record), Expected::NoRecord) = (&found, &expected)
+            && record.timestamp >= 0
+            && self.behind_original(record).await?.is_some()
+        {
+            return Ok(Probe::Unknown);
+        }
+        Ok(Probe::of(&found, &expected, self.partition.moved_at_ms))
     }
 
     async fn expected(&self, offset: i64) -> Result<Expected, E> {
@@ -248,7 +276,10 @@ impl<'a, E> Search<'a, E> {
             return Ok(Finding::Intact);
         }
         let copies = self.pass(View::stored(Target), position.target_offset, kept.passed).await?;
-        Ok(Finding::Damaged(Damage::new(kept.next_offset(), copies.next_offset())))
+        // If the cleaner has removed some copies, that count ends among the records that applications have written since.
+        let opened_at =
+            self.partition.opened_at.filter(|at| *at >= position.target_offset).unwrap_or(i64::MAX);
+        Ok(Finding::Damaged(Damage::new(kept.next_offset(), copies.next_offset().min(opened_at))))
     }
 
     /// The last kept record that the ledger does not list, and that the target should therefore have too.

@@ -156,6 +156,12 @@ fn the_copies_of_a_killed_daemon_count_too() {
 }
 
 #[test]
+fn a_count_in_compacted_logs_never_passes_the_new_records_of_the_target() {
+    let model = Model { target: "....xyz".chars().collect(), copied_beyond: 4, ..Model::of("", "", "..cd") };
+    assert_eq!(model.examine(CopiedPartition { opened_at: Some(4), ..after_failover() }), damaged(4, 4));
+}
+
+#[test]
 fn a_source_is_not_blamed_for_what_the_target_has_lost() {
     let model = Model { target: "abefg".chars().collect(), ..Model::of("abcd", "", "abcdefg") };
     assert_eq!(model.examine(after_failover()), Finding::LostAtTarget);
@@ -169,6 +175,12 @@ fn a_record_that_was_left_out_on_purpose_is_no_damage() {
         Finding::Intact
     );
     assert_eq!(model.examine(after_failover()), damaged(3, 3));
+}
+
+#[test]
+fn a_copy_that_the_flow_has_passed_is_no_damage_even_if_its_producer_is_unknown() {
+    assert_eq!(Model::of(".", "a", "a").examine(after_failover()), Finding::Intact);
+    assert_eq!(Model::of(".", "a", "x").examine(after_failover()), damaged(0, 0));
 }
 
 #[test]

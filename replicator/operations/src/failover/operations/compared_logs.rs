@@ -49,13 +49,19 @@ impl<'a> ComparedLogs<'a> {
     pub(super) async fn open(steps: &Steps, leg: &'a Leg, ends: &Offsets) -> Result<Self, NotDone> {
         let accounts = steps.accounts(Direction::Forward, &Offsets::new(), Some(ends)).await?.into_iter();
         let forward = steps.offset_map(Direction::Forward).await?;
+        let (back_leg, mut back) =
+            (steps.leg(Direction::Back).await?, steps.offset_map(Direction::Back).await?);
+        if back_leg.stored_topics().await?.is_empty() {
+            // If the opposite flow has a map at all, it is that of an earlier cluster at the target's address.
+            back = back.emptied();
+        }
         Ok(Self {
             leg,
-            back_leg: steps.leg(Direction::Back).await?,
+            back_leg,
             ledger: accounts.map(|one| ((one.topic, one.partition), one.not_copied)).collect(),
             map_begins: forward.begins().await?,
             forward,
-            back: steps.offset_map(Direction::Back).await?,
+            back,
             copies_at_source: Arc::new(leg.producers_at_source().await?),
             switch_point: steps.switch_point()?,
         })
@@ -113,6 +119,7 @@ impl<'a> ComparedLogs<'a> {
         let (flow, mut facts) = (&self.leg.flow, CopiedPartition::default());
         facts.left_out = self.ledger.get(place).cloned().unwrap_or_default();
         facts.map_begin = self.map_begins.get(place).copied();
+        facts.opened_at = self.switch_point.end_of(&self.leg.remote_topic(&place.0), place.1);
         facts.keeps_offsets = flow.keeps_offsets(&place.0);
         facts.copies_uncommitted = IsolationLevel::from(flow.isolation) == IsolationLevel::ReadUncommitted;
         facts.has_anonymous_copies = !flow.has_producer_id();

@@ -84,6 +84,11 @@ impl OffsetMap {
         self.stored.as_deref()
     }
 
+    /// A map that translates nothing.
+    pub(super) fn emptied(self) -> Self {
+        Self { stored: None, recent: None, running: None, ..self }
+    }
+
     /// The target offset at which the stored map of each partition begins.
     pub(super) async fn begins(&self) -> Result<BTreeMap<Place, i64>, NotDone> {
         let Some(stored) = self.stored() else { return Ok(BTreeMap::new()) };
