@@ -185,12 +185,14 @@ pub(super) fn since_clients_left(
             .max(last_ended(&flow.reversed().id(), OperationKind::Promote))
             .max(last_ended(&flow.reversed().id(), OperationKind::Reverse));
         // Unlike the reports, the record survives the loss of either cluster.
-        let record = context
-            .active_record(flow)
-            .ok()
-            .flatten()
-            .filter(|record| record.has_all_at(&flow.source) && record.term > 0);
-        let left_at_ms = left_at_ms.max(record.map(|record| record.since_ms));
+        // Clients may also have come to the target along another flow.
+        let applied = context.control.applied_flows();
+        let inbound = applied.flows.iter().filter(|other| other.target == flow.target).chain([flow]);
+        let departures = inbound.filter_map(|flow| {
+            let record = context.active_record(flow).ok()??;
+            (record.has_all_at(&flow.source) && record.term > 0).then_some(record.since_ms)
+        });
+        let left_at_ms = left_at_ms.max(departures.max());
         writers.retain(|writer| Some(writer.at_ms) > left_at_ms);
     }
     writers
