@@ -17,7 +17,8 @@ pub(super) enum Positions {
     All,
     /// None if the list is empty.
     OfShards(Vec<Shard>),
-    /// Those that say where the cluster's records came from: that of each topic's first partition, and those with a padded range.
+    /// Those that say where the cluster's records came from: that of each topic's first partition, and those with a padded range or
+    /// an unfinished refill.
     OfProvenance,
 }
 
@@ -49,6 +50,7 @@ impl Kept {
             return false;
         };
         self.positions == Positions::OfProvenance
+            && position.refill().end <= position.source_offset
             && position.alignment().is_none_or(|alignment| alignment.padded.is_none())
     }
 
