@@ -64,6 +64,8 @@ pub enum LeftOut {
         "it originated at the target and reached the source through another flow, so Strait does not copy it back"
     )]
     FromTarget,
+    #[error("the clients of its topics now work at the target, where it may have been revoked")]
+    ClientsAtTarget,
 }
 
 /// What is to be done at the target, and what was found.
@@ -84,6 +86,15 @@ pub struct AclPlan {
 }
 
 impl AclPlan {
+    /// Creates no ACL about which the target decides, because the clients of its topics work there.
+    pub fn leave_to_target(&mut self, is_outdated: impl Fn(&TopicAcl, &AclOrigin) -> bool) {
+        let outdated = BTreeSet::from_iter(
+            self.create.extract_if(.., |acl, origin| is_outdated(acl, origin)).map(|(acl, _)| acl),
+        );
+        let left_out = self.wanted.extract_if(.., |_, remote| outdated.contains(remote));
+        self.left_out.extend(left_out.map(|(acl, _)| (acl, LeftOut::ClientsAtTarget)));
+    }
+
     /// Nothing is to be written, neither to the target nor to the state topic.
     pub fn is_settled(&self) -> bool {
         self.create.is_empty() && self.remove.is_empty() && self.forget.is_empty()

@@ -293,6 +293,16 @@ fn what_vanishes_at_the_source_is_removed() {
 }
 
 #[test]
+fn an_acl_about_which_the_target_decides_is_shown_as_left_out() {
+    let [orders, prices] = ["orders", "prices"].map(|topic| allow(literal(topic), Operation::READ));
+    let mut plan =
+        World::new(&["orders", "prices"], &[orders.clone(), prices.clone()]).plan(&rules(identity()));
+    plan.leave_to_target(|acl, _| *acl == orders);
+    assert_eq!(Vec::from_iter(plan.create.keys().chain(plan.wanted.keys())), [&prices; 2]);
+    assert_eq!(plan.left_out, [(orders, LeftOut::ClientsAtTarget)].into());
+}
+
+#[test]
 fn what_others_made_at_the_target_stays() {
     let of_operator = allow(literal("a.orders"), Operation::READ);
     let foreign = allow(literal("local"), Operation::WRITE);

@@ -4,6 +4,8 @@
 pub mod same_offsets;
 // ACLs of copied topics.
 mod acls;
+// Remote topics at which clients work.
+mod active_at_target;
 // The partitions to copy, as the planner gives them to the copy task.
 pub mod assignment;
 // Fetches, rewrites, produces; owns every partition's state machine.

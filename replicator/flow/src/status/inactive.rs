@@ -65,6 +65,13 @@ impl DaemonStatus {
             .collect()
     }
 
+    /// The settings of each flow whose clients have all moved to its target.
+    pub(crate) fn failed_over_flows(&self) -> Vec<Arc<Flow>> {
+        let has_failed_over =
+            |flow: &&FlowStatus| flow.inactive.as_ref().is_some_and(|inactive| inactive.is_failed_over);
+        self.lock().values().filter(has_failed_over).filter_map(|flow| flow.settings.clone()).collect()
+    }
+
     /// Shows the other flows of this daemon what a flow copies.
     pub fn set_settings(&self, flow: &Flow) {
         self.update(&flow.id(), |shown| shown.settings = Some(Arc::new(flow.clone())));

@@ -23,6 +23,7 @@ use strait_wire::error_code::ErrorCode;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use super::active_at_target::ActiveAtTarget;
 use super::emptied_source::is_source_emptied;
 use super::ownership::Lease;
 use super::sync_error::{SyncError, must_own};
@@ -164,6 +165,10 @@ impl AclTask {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
+        let active = ActiveAtTarget::of(&self.context.flow, &self.context.status);
+        planned.leave_to_target(|acl, origin| {
+            active.decides_about(acl, origin.cluster_id == self.context.rules.source_cluster_id)
+        });
         planned.remove.retain(|acl| !self.is_of_moved_topic(acl));
         self.check_removals(&planned).await?;
         let (first, mut refused) = (planned.first_acls(&target), Refused::new());

@@ -12,6 +12,7 @@ use strait_wire::error_code::ErrorCode;
 use tracing::debug;
 
 use super::{GroupTask, SyncError};
+use crate::flow::active_at_target::ActiveAtTarget;
 use crate::status::{Outcomes, TranslatedGroup};
 
 /// States of a group without members.
@@ -25,13 +26,15 @@ impl GroupTask {
         listed: &BTreeMap<String, GroupListing>,
     ) -> Result<Outcomes, SyncError> {
         let mut targets = self.target_groups(groups, listed).await?;
+        let active = ActiveAtTarget::of(&self.context.flow, &self.context.status);
         let outcome = |group: &TranslatedGroup| {
             let nothing = TargetGroup::Idle { committed: BTreeMap::new() };
             let target = targets.remove(&group.id).unwrap_or(nothing);
-            let wanted = group.topics.iter().map(|(remote, topic)| {
-                let places = topic.partitions.iter();
-                (&**remote, places.map(|(partition, place)| (*partition, place.translated)))
-            });
+            let wanted =
+                group.topics.iter().filter(|(remote, _)| !active.has(remote)).map(|(remote, topic)| {
+                    let places = topic.partitions.iter();
+                    (&**remote, places.map(|(partition, place)| (*partition, place.translated)))
+                });
             (group.id.clone(), sync_group(wanted, &target))
         };
         Ok(groups.iter().map(outcome).collect())

@@ -1,0 +1,35 @@
+//! The topics of a flow's target at which clients work.
+//!
+//! A topic has one active cluster, however many flows copy it. A flow that still writes there, from a third cluster or for a replay, has
+//! only an older copy of the topic's offsets and ACLs. Syncing them would undo what has happened at the target.
+
+use strait_replicator_core::acl_plan::TopicAcl;
+
+use super::third_flows::ThirdFlows;
+use crate::configuration::Flow;
+use crate::status::DaemonStatus;
+
+/// The flows along which clients have moved to the target.
+pub(super) struct ActiveAtTarget {
+    has_own_clients: bool,
+    others: ThirdFlows,
+}
+
+impl ActiveAtTarget {
+    pub(super) fn of(flow: &Flow, status: &DaemonStatus) -> Self {
+        let moved = status.failed_over_flows();
+        let has_own_clients = moved.iter().any(|one| one.id() == flow.id());
+        Self { has_own_clients, others: ThirdFlows::among(flow, moved.into_iter()) }
+    }
+
+    /// Whether clients have moved to this remote topic along another flow.
+    pub(super) fn has(&self, remote_topic: &str) -> bool {
+        self.others.write_to(remote_topic)
+    }
+
+    /// Whether the target decides about one of its ACLs. A source whose clients have not moved still decides about those that were
+    /// created there.
+    pub(super) fn decides_about(&self, acl: &TopicAcl, is_from_source: bool) -> bool {
+        self.has_own_clients || !is_from_source && acl.topics.prefix().is_none() && self.has(&acl.topics.name)
+    }
+}
