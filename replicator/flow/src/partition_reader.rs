@@ -115,7 +115,7 @@ impl PartitionReader {
     }
 
     /// Leaves out the batches of all other producers.
-    pub(crate) fn only(self, producers: Arc<BTreeSet<i64>>) -> Self {
+    pub fn only(self, producers: Arc<BTreeSet<i64>>) -> Self {
         Self { wanted: Some(producers), ..self }
     }
 

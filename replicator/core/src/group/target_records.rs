@@ -16,6 +16,8 @@ pub struct TargetRecords {
     pub is_opposite_at_work: bool,
     /// The target's records reach the source by way of a third cluster, whose offset map Strait cannot read.
     pub come_around: bool,
+    /// A flow from a third cluster writes to the remote topic too. No operation leaves its records out.
+    pub has_third_writer: bool,
 }
 
 /// What the maps of both flows say about a group's offset, in offsets of the target.
@@ -66,7 +68,8 @@ impl TargetRecords {
             return Translated::NoMapping;
         }
         // An opposite flow that has been retired left nothing behind, if the flow's own copy begins where that one ended.
-        let may_bring_more = !self.have_clients_moved && (self.is_opposite_at_work || !is_own_copy);
+        let may_bring_more =
+            (!self.have_clients_moved || self.has_third_writer) && (self.is_opposite_at_work || !is_own_copy);
         let unread = if may_bring_more { opposite.offset() } else { opposite.exact() };
         let evidence = Evidence {
             unmapped_original: Some(unread),
@@ -130,6 +133,7 @@ mod tests {
             (retired, NotYetCopied(5), true, Exact(12)),
             (moved, Exact(3), false, Exact(3)),
             (moved, NotYetCopied(5), false, Exact(12)),
+            (TargetRecords { has_third_writer: true, ..moved }, NotYetCopied(5), false, Exact(5)),
             (ring, NotCopied, false, NoMapping),
         ] {
             assert_eq!(

@@ -62,6 +62,8 @@ mod stored_copy;
 mod sync_error;
 // Starts and restarts the parts of a flow.
 mod task;
+// Flows from other clusters to the same target.
+mod third_flows;
 
 pub use acls::{AccessTestError, acl_as_request, subnet_support, test_own_access, topic_acls};
 pub use copy::{offers_transactions, padding_codec, records_beyond};

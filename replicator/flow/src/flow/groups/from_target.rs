@@ -10,6 +10,7 @@ use crate::configuration::Routes;
 use crate::flow::offsets::peers::Sought;
 use crate::flow::offsets::translator::InTurn;
 use crate::flow::stored_copy::StoredCopy;
+use crate::flow::third_flows::ThirdFlows;
 
 /// What the opposite flow knows of some offsets of the source. Everything is listed by the source's topic.
 #[derive(Default)]
@@ -88,12 +89,14 @@ impl GroupTask {
         let is_configured =
             flows.iter().any(|other| (&other.source, &other.target) == (&flow.target, &flow.source));
         let routes = Routes::new(flows.iter().map(Arc::as_ref));
+        let third_flows = ThirdFlows::among(flow, flows.iter().filter(|other| !other.paused).cloned());
         for (topic, records) in &mut records {
             let hops = routes.hops_back(flow, topic, &remote(topic));
             if is_configured {
                 // A flow that no longer selects the topic never gets past the end of its copy.
                 records.is_opposite_at_work = hops == Some(1);
             }
+            records.has_third_writer = third_flows.write_to(&remote(topic));
             // Under another name, what has come around ends in another topic.
             records.come_around = remote(topic) == *topic && (records.come_around || hops > Some(1));
         }

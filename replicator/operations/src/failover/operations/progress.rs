@@ -8,6 +8,7 @@ use futures_util::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
+use strait_replicator_core::copy::OtherWriters;
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
@@ -513,6 +514,18 @@ impl Leg {
     /// Producers that flows write to the source with: what they wrote came from elsewhere.
     pub(super) async fn producers_at_source(&self) -> Result<BTreeSet<i64>, NotDone> {
         Ok(producers_in(&*self.source_state().await?))
+    }
+
+    /// Those of them whose batches the flow drops, because they came from its target.
+    pub(super) async fn returning_producers(&self) -> Result<BTreeSet<i64>, NotDone> {
+        let route =
+            self.flow.route(self.source_id().await?, stored_id(&self.target).await.unwrap_or_default());
+        Ok(OtherWriters::of(&route, &*self.source_state().await?, &*self.target_state().await?).at_source)
+    }
+
+    /// The others, which have brought the records of third clusters. These never count as unsent, and the flow always copies them.
+    pub(super) async fn passing_producers(&self) -> Result<BTreeSet<i64>, NotDone> {
+        Ok(&self.producers_at_source().await? - &self.returning_producers().await?)
     }
 
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {

@@ -9,8 +9,6 @@ use strait_client::{IsolationLevel, Metadata};
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::returned_range::{CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_core::copy::OtherWriters;
-use strait_replicator_flow::cluster_id::stored_id;
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Direction::ToTarget;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -79,10 +77,8 @@ impl<'a> Ranges<'a> {
             (end.offset > position).then_some((place, (range, end)))
         });
         let partitions = partitions.collect();
-        let route = leg.flow.route(leg.source_id().await?, stored_id(&leg.target).await.unwrap_or_default());
         // A flow publishes its producer id before it writes, so this is read after its positions.
-        let returning =
-            OtherWriters::of(&route, &*leg.source_state().await?, &*leg.target_state().await?).at_source;
+        let returning = leg.returning_producers().await?;
         Ok(Self { leg, partitions, returning: Arc::new(returning), metadata })
     }
 

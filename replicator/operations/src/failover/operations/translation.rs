@@ -12,6 +12,7 @@ use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
 use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::PartitionReader;
+use tokio::sync::OnceCell;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
@@ -38,6 +39,8 @@ pub(super) struct Translation {
     opened_at: Option<SwitchPoint>,
     /// The move drops or exports the records that a failover has left unsent, so no group has to read them.
     pub(super) leaves_unsent_out: bool,
+    /// The producers that have brought records of third clusters to the other side. No move leaves those out.
+    passing: OnceCell<Arc<BTreeSet<i64>>>,
 }
 
 impl Translation {
@@ -54,6 +57,7 @@ impl Translation {
             repair: steps.pending_repair()?.filter(|_| is_back),
             recreated: if is_back { steps.recreated_topics().await? } else { BTreeSet::new() },
             leaves_unsent_out: matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
+            passing: OnceCell::new(),
         })
     }
 
@@ -172,15 +176,23 @@ impl Translation {
     /// The first record that applications wrote at the other side after `end`, where the map of the opposite flow ends. That flow
     /// has not copied it, or was stopped before it stored that.
     async fn first_unmapped_original(&self, place: &Place, end: i64) -> Result<Option<i64>, NotDone> {
+        let mut reader = self.out.target_reader(place);
         if self.leaves_unsent_out {
-            return Ok(None);
+            let passing = self
+                .passing
+                .get_or_try_init(async || self.opposite.passing_producers().await.map(Arc::new))
+                .await?;
+            if passing.is_empty() {
+                return Ok(None);
+            }
+            reader = reader.only(passing.clone());
         }
         let Some(original) = self.out_map.next_copied_one(place, end).await?.offset() else {
             return Ok(None);
         };
         let next_copy = self.out_map.translate_one(Way::ToTarget, place, original).await?.exact();
         let Some(next_copy) = next_copy.filter(|next_copy| *next_copy > end) else { return Ok(None) };
-        self.next_offset(self.out.target_reader(place), end..next_copy).await
+        self.next_offset(reader, end..next_copy).await
     }
 
     /// Whether the next record is a copy that a killed daemon wrote after it had last stored its map.

@@ -9,6 +9,7 @@ use strait_failover::damage_search::Passage;
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
@@ -48,6 +49,9 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
             < ends[place]
     });
+    if steps.asked.kind == OperationKind::Reverse {
+        note_passing_records(leg, &begun, findings).await?;
+    }
     let counted = leg
         .read_each_from(IsolationLevel::ReadCommitted, begun, READ_AT_ONCE, |(place, from)| {
             let reader = leg
@@ -99,6 +103,36 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions and is refilled from {target}, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
+}
+
+/// Names the partitions in which records of third clusters follow these offsets. They wait for the flow, and for no decision.
+async fn note_passing_records(
+    leg: &Leg,
+    uncopied_from: &Offsets,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let passing = &Arc::new(leg.passing_producers().await?);
+    if passing.is_empty() {
+        return Ok(());
+    }
+    let found = read_each(uncopied_from.clone(), |(place, from)| async move {
+        let reader = leg.copied_reader(&place).committed().only(passing.clone());
+        let mut first = None;
+        read_from(&reader, from, |record| {
+            first = Some(record.offset);
+            false
+        })
+        .await?;
+        Ok(first.map(|offset| (place, offset)))
+    });
+    let (waiting, Flow { source, target, .. }) =
+        (Offsets::from_iter(found.await?.into_iter().flatten()), &leg.flow);
+    if !waiting.is_empty() {
+        findings.note(format!(
+            "while clients work at {target}, they do not get the records that other flows have copied to {source} from these offsets on: {}. \
+             Strait copies them after a move back to {source}", named(&waiting)));
+    }
+    Ok(())
 }
 
 /// The last stable offsets, once no transaction of an application hides records behind them.
