@@ -16,6 +16,10 @@ pub mod move_choice;
 pub mod turn;
 // What else keeps it from beginning.
 pub mod admission;
+// Whether an address leads to the source.
+pub mod identity;
+// Whether the side that clients have left is kept closed.
+pub mod closed_side;
 // What a cluster needs when it returns.
 pub mod duty;
 // What moves have made of a flow.
@@ -28,6 +32,8 @@ pub mod topic_set;
 pub mod returning_topics;
 // Which offsets a move commits for each group.
 pub mod group_round;
+// What the offset maps still say about the side at which groups arrive.
+pub mod arrival;
 // What groups have read again or skipped in a failover.
 pub mod group_counts;
 // Where a group continues if no offset map covers its offset.

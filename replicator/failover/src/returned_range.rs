@@ -65,6 +65,47 @@ impl ReturnedRange {
     }
 }
 
+/// What is known about a partition to which the opposite flow copies without a producer id. Only that flow's map says where its copies
+/// begin.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct AnonymousCopies {
+    /// The position of the resting flow.
+    pub position: i64,
+    pub log_end: Option<i64>,
+    /// The first copy behind that position, by the map.
+    pub first: Option<i64>,
+    /// Where the copies end by the opposite flow's stored position.
+    pub end: i64,
+    /// That flow is running.
+    pub is_growing: bool,
+    /// It may have copied records since it stored that position.
+    pub may_be_ahead: bool,
+}
+
+/// Which offsets hold those copies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AnonymousRange {
+    /// These, unless a record among them has a producer id.
+    UnlessOthersWrote(Range<i64>),
+    /// There are none so far. Those of a running flow will get these offsets.
+    Future(Option<Range<i64>>),
+    /// The opposite flow has yet to store where they begin.
+    NotStored,
+}
+
+impl AnonymousCopies {
+    pub fn range(self) -> AnonymousRange {
+        match self.first.filter(|first| *first >= self.position) {
+            Some(first) => {
+                AnonymousRange::UnlessOthersWrote(first..if self.is_growing { i64::MAX } else { self.end })
+            }
+            None if self.is_growing && self.may_be_ahead => AnonymousRange::NotStored,
+            None => AnonymousRange::Future(self.log_end.filter(|_| self.is_growing).map(|end| end..i64::MAX)),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -106,5 +147,27 @@ mod tests {
             range.extend_by_log(next_offset, last_other, end(30, 15));
         }
         assert_eq!(range.offsets(), 23..30);
+    }
+
+    #[test]
+    fn copies_without_a_producer_id_are_known_only_by_the_map_of_their_flow() {
+        use AnonymousRange::{Future, NotStored, UnlessOthersWrote};
+        let held = AnonymousCopies {
+            position: 3,
+            log_end: Some(9),
+            first: Some(5),
+            end: 8,
+            ..AnonymousCopies::default()
+        };
+        let running = AnonymousCopies { is_growing: true, ..held };
+        for (copies, expected) in [
+            (held, UnlessOthersWrote(5..8)),
+            (running, UnlessOthersWrote(5..i64::MAX)),
+            (AnonymousCopies { first: Some(2), ..held }, Future(None)),
+            (AnonymousCopies { first: None, ..running }, Future(Some(9..i64::MAX))),
+            (AnonymousCopies { first: None, may_be_ahead: true, ..running }, NotStored),
+        ] {
+            assert_eq!(copies.range(), expected, "{copies:?}");
+        }
     }
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Side;
-use strait_failover::permissions;
 use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_core::acl_plan::{Permission, TopicAcl};
+use strait_failover::{closed_side, permissions};
+use strait_replicator_core::acl_plan::TopicAcl;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
 use tokio::time::{Instant, sleep, timeout};
@@ -91,20 +91,17 @@ fn closing_record(operations: &FailoverOperations, flow: &Flow) -> Option<Active
     if !role.is_held && role.split().is_none() {
         return None;
     }
-    let mut record = context.active_record(flow).ok()??;
-    if record.flow() != id {
-        record = record.as_of_opposite_flow().filter(|_| context.control.has_derived_flow(flow))?;
-    }
-    // A later move of another pair may have brought clients to the source.
-    let may_have_opened = |other: &Flow| {
-        other.pair_id() != flow.pair_id()
-            && other.target == flow.source
-            && !context
-                .active_record(other)
-                .is_ok_and(|other| other.is_none_or(|other| other.operation_started_at_ms < record.since_ms))
-    };
-    let is_contested = context.control.applied_flows().flows.iter().any(may_have_opened);
-    (record.denies_writes && record.is_away() && !is_contested).then_some(record)
+    let applied = context.control.applied_flows();
+    let inbound =
+        applied.flows.iter().filter(|other| other.pair_id() != flow.pair_id() && other.target == flow.source);
+    let (record, has_derived_flow) =
+        (context.active_record(flow).ok()??, context.control.has_derived_flow(flow));
+    closed_side::closing_record(
+        record,
+        &id,
+        has_derived_flow,
+        inbound.map(|other| context.active_record(other)),
+    )
 }
 
 impl ClosedSide<'_> {
@@ -117,9 +114,7 @@ impl ClosedSide<'_> {
         self.listing_due = Instant::now() + scale.extra(INTERVAL);
         let metadata =
             source.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
-        let (id, ids) = (source.cluster_id(), &self.record.cluster_ids);
-        // In a disaster, people point the address of the lost cluster at another one.
-        let is_source = id.as_ref() == ids.get(&flow.source) && id.as_ref() != ids.get(&flow.target);
+        let is_source = closed_side::is_source(&self.record, source.cluster_id().as_ref());
         let seen = (metadata.topics.keys().cloned().collect(), acls.of_topics);
         if is_source && seen != self.seen {
             self.close_new_topics(flow, &seen.1).await?;
@@ -140,11 +135,7 @@ impl ClosedSide<'_> {
             return Ok(());
         }
         let mut made = CreatedAcls::open(steps, Side::Source).await?;
-        // Whoever has opened a topic that Strait had closed has done so on purpose.
-        let closed = BTreeSet::from_iter(
-            made.all().iter().filter(|acl| acl.permission == Permission::Deny).map(|acl| &acl.topics.name),
-        );
-        missing.retain(|acl| !closed.contains(&acl.topics.name));
+        closed_side::retain_never_closed(&mut missing, made.all());
         if missing.is_empty() || self.fresh_record(flow).await?.as_ref() != Some(&self.record) {
             return Ok(());
         }

@@ -1,6 +1,7 @@
-//! Checks that an address still leads to the cluster that the flow knows. In a disaster people point names elsewhere.
+//! Checks that an address still leads to the cluster that the flow knows. `strait-failover` has the rule.
 
 use strait_client::{Cluster, IsolationLevel};
+use strait_failover::identity::{Identity, SourceIds};
 use strait_failover::operation::Side;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::state_topic::Isolation;
@@ -20,33 +21,32 @@ impl Steps {
             (has_flow, newest_source_id(&state, &self.id))
         };
         let id = cluster.cluster_id().unwrap_or_default();
-        match (side, source_id) {
-            (Side::Target, _) if !has_flow => Err(NotDone::lasting(format!(
+        if side == Side::Target {
+            return has_flow.then_some(()).ok_or_else(|| NotDone::lasting(format!(
                 "the address of {} leads to cluster {id}, which has no record of this failover operation, or does not let Strait read its state topic",
                 flow.target
-            ))),
-            (Side::Source, Some(expected)) if !id.is_empty() && id != expected => {
-                let found =
-                    format!("the address of {} leads to cluster {id} and not to {expected}", flow.source);
-                if target.cluster_id().as_ref() == Some(&id) {
-                    return Err(NotDone::lasting(format!(
-                        "{found}; that is the id of the target, {}",
-                        flow.target
-                    )));
-                }
-                if self.asked.kind.leaves() == Side::Source {
-                    return Err(NotDone::lasting(found));
-                }
-                match self.is_rebuilt_source(cluster, &id).await? {
-                    true => Ok(()),
-                    false => Err(NotDone::lasting(format!(
-                        "{found}, and its topics are not empty; if it is the rebuilt {}, repeat the command with --force",
-                        flow.source
-                    ))),
-                }
-            }
-            _ => Ok(()),
+            )));
         }
+        // If the repair cannot be parsed, the step that needs it says so.
+        let (target_id, repair) = (target.cluster_id(), self.pending_repair().ok().flatten());
+        let mut ids = SourceIds::default();
+        (ids.found, ids.expected, ids.target) = (&id, source_id.as_deref(), target_id.as_deref());
+        ids.being_repaired = repair.as_ref().map(|repair| repair.source_cluster_id.as_str());
+        let advice = match ids.identity(&self.asked) {
+            Identity::Source => return Ok(()),
+            Identity::RebuiltIfUnused if self.is_unused(cluster).await? => return Ok(()),
+            Identity::RebuiltIfUnused => format!(
+                ", and its topics are not empty; if it is the rebuilt {}, repeat the command with --force",
+                flow.source
+            ),
+            Identity::Target => format!("; that is the id of the target, {}", flow.target),
+            Identity::Other => String::new(),
+        };
+        let expected = ids.expected.unwrap_or_default();
+        Err(NotDone::lasting(format!(
+            "the address of {} leads to cluster {id} and not to {expected}{advice}",
+            flow.source
+        )))
     }
 
     /// The id of the cluster at the source's address, if the flow has copied from another one.
@@ -61,14 +61,8 @@ impl Steps {
         Ok(id.filter(|id| expected.is_some_and(|expected| expected != *id)))
     }
 
-    /// A cluster with another id counts as the rebuilt source if it has no records in the flow's topics, if the reverse flow already
-    /// copies to it, or if the user says so.
-    async fn is_rebuilt_source(&self, cluster: &Cluster, id: &str) -> Result<bool, NotDone> {
-        if self.asked.options.force
-            || self.pending_repair()?.is_some_and(|repair| repair.source_cluster_id == id)
-        {
-            return Ok(true);
-        }
+    /// See [`Identity::RebuiltIfUnused`].
+    async fn is_unused(&self, cluster: &Cluster) -> Result<bool, NotDone> {
         let flow = self.flow()?;
         let known = self.state(&flow.source);
         let fed_by = newest_source_id(

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use strait_client::{IsolationLevel, Metadata};
 use strait_failover::operation::{Direction, OperationKind};
-use strait_failover::returned_range::{CopyEnd, ReturnedRange};
+use strait_failover::returned_range::{AnonymousCopies, AnonymousRange, CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Direction::ToTarget;
@@ -218,7 +218,7 @@ pub(super) async fn confirmed(
     Ok(found)
 }
 
-/// Only the opposite flow's map says where copies without a producer id begin. A range in which an application is seen to have written is left out.
+/// The same for an opposite flow that copies without a producer id.
 async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
     let (copies, map) =
         (&steps.leg(Direction::Back).await?.stored().await?, &steps.offset_map(Direction::Back).await?);
@@ -248,19 +248,20 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
         // The end of the stored map translates too, although records of others may follow it.
         let is_copied = original < copied.source_offset
             && map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
-        let Some(first) = first.filter(|first| is_copied && *first >= position.source_offset) else {
-            if is_growing
-                && to_copy.get(&remote) > Some(&copied.source_offset)
-                && log_ends.get(&place) > Some(&copied.target_offset)
-            {
-                return Err(NotDone::not_yet(format!(
-                    "{} has yet to store where its copies begin",
-                    leg.flow.reversed().id()
-                )));
+        let mut facts = AnonymousCopies::default();
+        (facts.position, facts.log_end) = (position.source_offset, log_ends.get(&place).copied());
+        (facts.first, facts.end, facts.is_growing) =
+            (first.filter(|_| is_copied), copied.copy_end(), is_growing);
+        facts.may_be_ahead =
+            to_copy.get(&remote) > Some(&copied.source_offset) && facts.log_end > Some(copied.target_offset);
+        let Range { start: first, end } = match facts.range() {
+            AnonymousRange::UnlessOthersWrote(offsets) => offsets,
+            AnonymousRange::Future(offsets) => return Ok(offsets.map(|offsets| (place, offsets))),
+            AnonymousRange::NotStored => {
+                let id = leg.flow.reversed().id();
+                return Err(NotDone::not_yet(format!("{id} has yet to store where its copies begin")));
             }
-            return Ok(log_ends.get(&place).filter(|_| is_growing).map(|end| (place, *end..i64::MAX)));
         };
-        let end = if is_growing { i64::MAX } else { copied.copy_end() };
         let others = leg.source_reader(&place).committed().without(Arc::new([NO_PRODUCER_ID].into()));
         let original = first_in(&others, first.max(start)..end).await.map_err(NotDone::not_yet)?;
         Ok(original.is_none().then_some((place, first..end)))

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use strait_client::IsolationLevel;
+use strait_failover::arrival::Arrival;
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
@@ -77,30 +78,33 @@ impl Translation {
         self.repair.as_ref().is_some_and(|repair| repair.damage(arrival).is_some())
     }
 
+    fn facts(&self, place: &Place) -> Arrival {
+        let mut facts = Arrival::default();
+        facts.lost_from = self
+            .repair
+            .as_ref()
+            .and_then(|repair| repair.damage(&self.arrival(place)))
+            .map(|damage| damage.lost_from);
+        facts.is_counterpart_recreated = self.recreated.contains(&place.0);
+        facts.was_counterpart_short =
+            self.switch_point.as_ref().is_some_and(|point| point.short_end(place).is_some());
+        facts
+    }
+
     pub(super) async fn landings(&self, asked: &Asked) -> Result<BTreeMap<(Place, i64), Landing>, NotDone> {
         let own = self.out_map.translate(Way::ToTarget, asked).await?;
         let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
         let unread = self.opposite_map.next_copied(&arriving).await?;
         let mut translated = Vec::new();
         for one @ (place, offset) in asked {
-            let arrival = self.arrival(place);
-            let lost_from = self
-                .repair
-                .as_ref()
-                .and_then(|repair| repair.damage(&arrival))
-                .map(|damage| damage.lost_from);
-            // The other flow's map still names the offsets that the source has lost.
-            let is_valid = |unread: &Translated| {
-                !self.recreated.contains(&place.0)
-                    && lost_from.is_none_or(|lost_from| unread.offset() < Some(lost_from))
-            };
-            let unread =
-                unread.get(&(arrival, *offset)).copied().filter(is_valid).unwrap_or(Translated::NotCopied);
+            let by_map =
+                unread.get(&(self.arrival(place), *offset)).copied().unwrap_or(Translated::NotCopied);
+            let unread = self.facts(place).first_unread(by_map);
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
             translated.push((one.clone(), own, unread));
         }
         let landings = read_each(translated, |(one, own, unread)| async move {
-            let landing = self.landing(&one.0, one.1, own, unread).await?;
+            let landing = self.facts(&one.0).judged(self.landing(&one.0, one.1, own, unread).await?);
             Ok((one, landing))
         });
         Ok(BTreeMap::from_iter(landings.await?))
@@ -132,13 +136,12 @@ impl Translation {
         for (one @ (place, _), range) in early {
             let arrival = self.arrival(place);
             let copy_end = ends.get(place).and_then(|end| copied.get(&(place.clone(), *end))?.exact());
-            // The other flow's map may name offsets that the other side has lost since.
-            let kept_until = match &self.opened_at {
+            let mut facts = self.facts(place);
+            facts.end = match &self.opened_at {
                 Some(point) => point.end_of(&arrival.0, arrival.1),
                 None => arrival_ends.get(&arrival).copied(),
             };
-            let is_intact = kept_until >= Some(range.end) && !self.is_refilled(&arrival);
-            if copy_end == Some(range.start) && is_intact {
+            if facts.may_pass(range, copy_end) {
                 candidates.push((one.clone(), range.end));
             }
         }
