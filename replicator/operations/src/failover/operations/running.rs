@@ -224,12 +224,8 @@ impl Steps {
         } else {
             self.start_reverse(&flow, Some(findings)).await?;
             match self.await_copying(&id, Side::Source).await {
-                // An abort would stop the copy of all other partitions too.
-                Err(stopped)
-                    if operation.kind == OperationKind::Reverse && self.has_stopped_partition(&id) =>
-                {
-                    findings.note_gap(stopped.reason)
-                }
+                // An abort would stop the copy of all other partitions too, and another attempt would undo a user's exclusion of the topic.
+                Err(stopped) if self.has_stopped_partition(&id) => findings.note_gap(stopped.reason),
                 copying => copying?,
             }
             if self.splits_way_back() {
