@@ -11,7 +11,8 @@ use strait_replicator_core::copy::{
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of,
     has_records_of_replaced_target, padded_ranges,
 };
-use strait_replicator_core::state_record::{Key, State, Value};
+use strait_replicator_core::state_record::Key;
+use strait_replicator_core::state_record::State;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_schemas::SchemaLeftovers;
@@ -234,23 +235,6 @@ impl Provenance {
         });
         let (route, source) = (self.producers.route(), &self.source_view.state);
         Ok(is_target_active || has_records_of_replaced_target(route, &flow.target, source, topic))
-    }
-
-    /// The topics of the source that a move is refilling from a third cluster, as the source's state topic was last read. `None` stands
-    /// for one whose name is not stored yet.
-    pub(super) fn refilled_topics(&self) -> BTreeSet<Option<String>> {
-        let (route, source) = (self.producers.route(), &self.source_view.state);
-        let mut by_flow = BTreeMap::<&str, Vec<_>>::new();
-        for record in source.iter() {
-            if let (Key::Position { flow, source_cluster_id, .. }, Value::Position(position)) = record
-                && position.source_offset < position.refill().end
-                && *source_cluster_id != route.target_cluster_id
-            {
-                by_flow.entry(flow).or_default().push(position.remote_topic().map(str::to_owned));
-            }
-        }
-        by_flow.retain(|flow, _| notes::is_running_way_back(source, flow));
-        by_flow.into_values().flatten().collect()
     }
 
     /// Where clients work, as the source's state topic was last read.

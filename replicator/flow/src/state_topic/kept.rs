@@ -17,8 +17,7 @@ pub(super) enum Positions {
     All,
     /// None if the list is empty.
     OfShards(Vec<Shard>),
-    /// Those that say where the cluster's records came from: that of each topic's first partition, and those with a padded range or
-    /// an unfinished refill.
+    /// Those that say where the cluster's records came from: that of each topic's first partition, and those with a padded range.
     OfProvenance,
 }
 
@@ -50,7 +49,6 @@ impl Kept {
             return false;
         };
         self.positions == Positions::OfProvenance
-            && position.refill().end <= position.source_offset
             && position.alignment().is_none_or(|alignment| alignment.padded.is_none())
     }
 
