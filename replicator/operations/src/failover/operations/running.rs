@@ -225,7 +225,12 @@ impl Steps {
             self.start_reverse(&flow, Some(findings)).await?;
             match self.await_copying(&id, Side::Source).await {
                 // An abort would stop the copy of all other partitions too, and another attempt would undo a user's exclusion of the topic.
-                Err(stopped) if self.has_stopped_partition(&id) => findings.note_gap(stopped.reason),
+                // A failback cannot continue, because it needs the records of every partition.
+                Err(stopped)
+                    if operation.kind != OperationKind::Failback && self.has_stopped_partition(&id) =>
+                {
+                    findings.note_gap(stopped.reason)
+                }
                 copying => copying?,
             }
             if self.splits_way_back() {
