@@ -17,18 +17,20 @@ pub enum Preparation {
     NoteReopened,
     /// It passes the records that were copied to its source while it rested.
     PassReturned,
-    /// With equal offsets, it takes over the jumps and shifts of the opposite flow.
-    AlignOffsets,
+    /// With equal offsets, it passes the offsets of a jump that its source has deleted.
+    PassExpiredJump,
 }
 
-/// The state in which an operation finds its reverse flow.
+/// The state in which an operation finds the flow that it starts.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct RestingFlow {
     pub exists: bool,
     pub is_held: bool,
-    /// A failover has once stopped it.
+    /// Its source may have records from before clients last left it, as after a failover.
     pub has_unsent: bool,
+    /// The operation has counted those records itself, and has applied `--unsent` to them.
+    pub is_settled: bool,
     /// It copies each remote topic back into its original.
     pub is_inverse: bool,
     /// Its repair may cover topics that the operation leaves where they are.
@@ -42,14 +44,14 @@ pub struct RestingFlow {
 
 impl Preparation {
     /// In the order in which they are done. The ledger is complete before a position passes anything.
-    pub const ALL: [Self; 7] = [
+    const ALL: [Self; 7] = [
         Self::FinishRepair,
         Self::ForgetDeletedTopics,
         Self::SetPositions,
         Self::SkipUnsent,
         Self::NoteReopened,
         Self::PassReturned,
-        Self::AlignOffsets,
+        Self::PassExpiredJump,
     ];
 }
 
@@ -67,10 +69,11 @@ impl RestingFlow {
             Preparation::SkipUnsent => self.has_unsent,
             // Unsent records are older than the move.
             Preparation::NoteReopened => {
-                (!self.has_unsent || self.is_target_rebuilt) && (!self.exists || self.is_held)
+                (!self.has_unsent || self.is_settled || self.is_target_rebuilt)
+                    && (!self.exists || self.is_held)
             }
             Preparation::PassReturned => self.exists,
-            Preparation::AlignOffsets => self.has_unsent && !self.must_refill && self.is_inverse,
+            Preparation::PassExpiredJump => self.has_unsent && !self.must_refill && self.is_inverse,
         }
     }
 }
@@ -111,7 +114,7 @@ mod tests {
     use crate::operation::Options;
 
     #[test]
-    fn a_reverse_flow_is_prepared_for_what_has_happened_to_it() {
+    fn a_flow_is_prepared_for_what_has_happened_to_it() {
         let new = RestingFlow { is_inverse: true, ..RestingFlow::default() };
         let held = RestingFlow { exists: true, is_held: true, ..new };
         let failed_over = RestingFlow { has_unsent: true, ..held };
@@ -125,8 +128,9 @@ mod tests {
             ),
             (
                 failed_over,
-                &[FinishRepair, ForgetDeletedTopics, SetPositions, SkipUnsent, PassReturned, AlignOffsets],
+                &[FinishRepair, ForgetDeletedTopics, SetPositions, SkipUnsent, PassReturned, PassExpiredJump],
             ),
+            (RestingFlow { is_settled: true, ..failed_over }, &Preparation::ALL),
             (refilling, &[SetPositions, SkipUnsent, PassReturned]),
             (
                 RestingFlow { is_target_rebuilt: true, ..refilling },

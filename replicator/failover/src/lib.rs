@@ -62,7 +62,7 @@ pub mod stretches;
 pub mod settlement;
 // Time limits and pauses for large flows.
 pub mod scale;
-// Where the reverse flow begins in a partition.
+// Where the flow that starts after a move begins in a partition.
 pub mod reverse_start;
 // Where the target was opened.
 pub mod switch_point;

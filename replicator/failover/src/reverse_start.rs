@@ -1,5 +1,5 @@
-//! Where the reverse flow begins in a partition. *Home* is the cluster that clients have left, and the *remote* partition is the one at
-//! which they work now.
+//! Where the flow that starts after a move begins in a partition, whichever way clients have moved. This file calls it the reverse flow.
+//! *Home* is the cluster that clients have left, and the *remote* partition is the one at which they work now.
 
 /// A flow's position, by cluster instead of by direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +31,12 @@ pub struct PartitionFacts {
     pub is_recreated: bool,
     /// The topic at home was deleted and created again while the flow copied it, and has lost nothing since.
     pub is_home_recreated: bool,
+    /// The topic at home is no longer the one that clients had moved to, so `returned` refers to records that are gone.
+    pub is_home_replaced: bool,
+    /// An earlier attempt has begun to refill home.
+    pub is_refilling: bool,
+    /// A user can have the reverse flow copy a topic again, because that flow is a configured one.
+    pub can_recopy: bool,
     pub home_end: i64,
     /// The log start offset of the remote partition. It matters only with equal offsets.
     pub remote_start: Option<i64>,
@@ -96,6 +102,12 @@ impl PartitionFacts {
             return self.returned.is_none().then(|| at(0));
         }
         let switched_at = self.switched_at.unwrap_or(copied.remote);
+        if self.is_home_replaced
+            && let Some(returned) = self.returned
+        {
+            // Its old position and map would send groups to other records.
+            return Some(at(switched_at.min(copied.remote).max(returned.remote)));
+        }
         // If retention has removed the jump, the flow pads home. Were it to begin before the unsent records, it could delete them with
         // its fillers.
         let behind_unsent = self
@@ -129,6 +141,24 @@ impl PartitionFacts {
             }
             None => Some(at(first_new)),
         }
+    }
+
+    /// Whether a new position keeps the offsets equal. If home lacks older records, a flow that can recopy them stops instead.
+    pub fn aligns(&self) -> bool {
+        self.keeps_offsets && !(self.is_home_replaced && self.can_recopy)
+    }
+
+    /// Whether a new position keeps the map of earlier runs. Without it, a group that has yet to read their copies would be moved past them.
+    pub fn keeps_map(&self, start: Start) -> bool {
+        self.has_anonymous_copies
+            && !start.refills
+            && !self.is_home_replaced
+            && self.returned.is_some_and(|returned| returned.home <= self.home_end)
+    }
+
+    /// Whether the reverse flow reports a shift of the opposite flow, which rests from now on. A complete refill repairs a shift.
+    pub fn takes_over_shift(&self) -> bool {
+        !self.is_recreated && !self.is_refilling && self.lost.is_none_or(|lost| lost.home > 0)
     }
 }
 
@@ -169,6 +199,8 @@ mod tests {
             (PartitionFacts { may_have_unsent: true, ..recreated }, at(8)),
             (PartitionFacts { is_home_recreated: false, ..recreated }, None),
             (PartitionFacts { returned: point(5, 25), ..recreated }, None),
+            (PartitionFacts { is_home_replaced: true, returned: point(5, 5), ..moved }, at(20)),
+            (PartitionFacts { is_home_replaced: true, returned: point(5, 25), ..moved }, at(25)),
             (refilled, None),
             (PartitionFacts { was_copying: false, ..refilled }, refill(12, 14)),
             (PartitionFacts { refilled_until: Some(15), ..refilled }, refill(12, 14)),
@@ -204,6 +236,37 @@ mod tests {
         ];
         for (facts, expected) in cases {
             assert_eq!(facts.start(), expected, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn a_new_position_keeps_only_what_still_describes_both_logs() {
+        let intact = PartitionFacts {
+            keeps_offsets: true,
+            has_anonymous_copies: true,
+            returned: Some(Point::new(5, 5)),
+            home_end: 9,
+            ..PartitionFacts::default()
+        };
+        let (replaced, lost) =
+            (PartitionFacts { is_home_replaced: true, ..intact }, |home| Some(Point::new(home, home)));
+        // Whether it aligns, keeps the map, and takes over a shift.
+        for (facts, expected) in [
+            (intact, [true, true, true]),
+            (PartitionFacts { home_end: 4, ..intact }, [true, false, true]),
+            (replaced, [true, false, true]),
+            (PartitionFacts { can_recopy: true, ..replaced }, [false, false, true]),
+            (PartitionFacts { lost: lost(3), ..intact }, [true, false, true]),
+            (PartitionFacts { lost: lost(0), ..intact }, [true, false, false]),
+            (PartitionFacts { is_refilling: true, ..intact }, [true, true, false]),
+            (PartitionFacts { is_recreated: true, ..intact }, [true, true, false]),
+        ] {
+            let start = Start { remote_offset: 0, refills: facts.lost.is_some(), repeated: 0 };
+            assert_eq!(
+                [facts.aligns(), facts.keeps_map(start), facts.takes_over_shift()],
+                expected,
+                "{facts:?}"
+            );
         }
     }
 }

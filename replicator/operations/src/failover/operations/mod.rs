@@ -105,7 +105,7 @@ mod stretches;
 mod unmapped;
 // Writes at the side that clients have left.
 mod stray_writes;
-// Where the reverse flow begins.
+// Where a side was opened.
 mod switch_point;
 // Where flows continue after a move.
 mod positions;

@@ -203,10 +203,10 @@ impl Steps {
         Ok(())
     }
 
-    /// Finishes the repair of the opposite flow. Its failback would have, but clients have returned through an operation of this flow.
-    pub(super) async fn finish_repair_of(&self, opposite: &str, topics: &TopicSet) -> Result<(), NotDone> {
+    /// Finishes the repair of some topics of either flow of the pair.
+    pub(super) async fn finish_repair_of(&self, flow: &str, topics: &TopicSet) -> Result<(), NotDone> {
         // This operation has already identified both clusters.
-        Self::watching(self.context.clone(), opposite, topics).finish_repair().await
+        Self::watching(self.context.clone(), flow, topics).finish_repair().await
     }
 
     /// Forgets a repair that was never finished, although the flow has run since. It would hide the next damage.

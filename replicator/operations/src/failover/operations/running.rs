@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, json};
 use strait_failover::copy_turn::{RestingFlow, ReverseStop};
-use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_failover::role::Role;
 use strait_failover::topic_set::TopicSet;
@@ -21,10 +21,10 @@ use tokio::time::{Instant, sleep};
 use super::age_limits;
 use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
-use super::preparation::{self, Starting};
 use super::progress::{Leg, remote_names};
 use super::steps::Steps;
 use super::waiting::Waiting;
+use super::{positions, preparation};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
 
@@ -141,7 +141,13 @@ impl Steps {
             self.restore(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
-                preparation::prepare(self, Starting::Flow, findings).await?;
+                let mut resting = RestingFlow::default();
+                (resting.exists, resting.is_held, resting.is_settled) = (true, true, true);
+                resting.has_unsent =
+                    self.context.control.role(&self.id).has_unsent || findings.unsent_records() > Some(0);
+                resting.is_inverse = self.reverse_for(&self.flow()?).await?.way_back == WayBack::Inverse;
+                preparation::prepare(self, (Direction::Forward, &operation.moving()), resting, findings)
+                    .await?;
                 age_limits::lift(self, Side::Target, findings).await
             };
             self.start_forward(prepare).await?;
@@ -310,14 +316,17 @@ impl Steps {
             let is_current = role.derived == derived
                 && corrections.is_empty()
                 && !resting.must_refill
-                && !(findings.is_some() && resting.is_inverse && self.reverse_lacks_positions().await?);
+                && !(findings.is_some()
+                    && resting.is_inverse
+                    && positions::are_missing_in_reverse(self).await?);
             if is_current && !existing.paused && self.copies_all_but(existing, &staying) {
                 return Ok(());
             }
             self.halt(existing).await?;
         }
         if let Some(findings) = findings.as_deref_mut() {
-            preparation::prepare(self, Starting::Reverse { resting, staying: &staying }, findings).await?;
+            preparation::prepare(self, (Direction::Back, &staying.clone().complement()), resting, findings)
+                .await?;
         }
         if !corrections.is_empty() {
             self.edit(&id, Edit::Change(corrections)).await?;

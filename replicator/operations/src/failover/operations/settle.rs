@@ -9,10 +9,12 @@ use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::configuration::Flow;
 
 use super::export::export;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
+use super::preparation::Starting;
 use super::progress::{Leg, Offsets, Place, named, places_of, read_each, read_from};
 use super::resumption::pass_returned;
 use super::steps::Steps;
@@ -77,7 +79,9 @@ async fn examine(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result
     records.is_compacted = records.count > 0
         && steps.asked.options.unsent == Unsent::Replay
         && has_compacted(leg, unsent).await?;
-    records.is_among_anonymous_copies = steps.gets_anonymous_copies(leg);
+    let (context, opposite) = (&steps.context, leg.flow.reversed().id());
+    records.is_among_anonymous_copies = context.control.has_derived_flow(&leg.flow)
+        && context.applied_flow(&opposite).is_some_and(|opposite| !opposite.has_producer_id());
     records.can_copy_during_move = steps.asked.kind == OperationKind::Failback && leg.flow.has_producer_id();
     Ok(records)
 }
@@ -101,28 +105,20 @@ pub(super) async fn replay_compacted(
     }
 }
 
-/// Enters dropped and exported records into the ledger, so that the flow leaves them out. This happens only after the source
-/// was opened, so an aborted failback has decided nothing.
-pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result<(), NotDone> {
-    let (leg, unsent) = (&steps.leg(Direction::Forward).await?, unsent_of(findings));
-    let ranges = match settlement(steps, leg, unsent).await? {
-        Settlement::Drop | Settlement::Export => ranges_of(unsent),
-        Settlement::ReplayAfterMove => outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?,
-        _ => return Ok(()),
-    };
-    skip(leg, ranges).await
-}
-
 /// Enters the unsent records into the ledger that lie before a flow's first positions. With equal offsets it cannot begin earlier.
 pub(super) async fn record_passed(
     steps: &Steps,
-    leg: &Leg,
+    Starting { leg, resting, .. }: &Starting,
     first_positions: &Offsets,
     findings: &mut Findings,
 ) -> Result<(), NotDone> {
     let id = leg.flow.id();
-    let mut passed = ranges_of(&counted(&steps.context, &id));
+    let mut passed = match resting.is_settled {
+        true => ranges_of(unsent_of(findings)),
+        false => ranges_of(&counted(&steps.context, &id)),
+    };
     if passed.is_empty()
+        && !resting.is_settled
         && !first_positions.is_empty()
         && steps.context.control.role(&id).unsent_records > Some(0)
     {
@@ -190,47 +186,59 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
     })
 }
 
-/// Prepares a reverse flow that a failover once stopped. Its unsent records are at the active cluster now, so they are copied, except
-/// for those that the user has dropped and those whose keys have newer values at its target.
-pub(super) async fn skip_outdated_back(
+/// The unsent records of a starting flow are at the active cluster now, so it copies them. This enters the exceptions into its ledger: the
+/// records that the user has dropped or exported, and those whose keys have newer values at its target. It happens only after clients have
+/// moved, so an aborted move has decided nothing.
+pub(super) async fn skip_unsent(
     steps: &Steps,
-    begins_refill: bool,
+    starting: &Starting,
     findings: &mut Findings,
 ) -> Result<(), NotDone> {
-    let (back, point) = (steps.leg(Direction::Back).await?, steps.switch_point()?);
-    let (stored, mut places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
-    if let Some(repair) = steps.pending_repair()?.filter(|_| begins_refill) {
-        // A refill brings the newer values too, in their order.
-        places.retain(|(topic, partition)| repair.damage(&(back.remote_topic(topic), *partition)).is_none());
-    }
-    if steps.asked.kind == OperationKind::Promote
-        && (matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
-            || steps.gets_anonymous_copies(&back))
-    {
-        let Waiting { moving: dropped, is_incomplete, .. } = Waiting::at(steps)?;
-        if is_incomplete {
-            findings.note_gap(format!(
-                "some records exist only at {} and may not be copied. The ledger does not list them, because the report that \
-                 counted them is missing or damaged",
-                back.flow.source
-            ));
+    let Starting { leg, opened, resting, direction, .. } = starting;
+    let (id, Flow { source, target, .. }) = (leg.flow.id(), &leg.flow);
+    // The count of a failback is complete. Otherwise any offset before the move may be unsent.
+    let mut unsent = match resting.is_settled {
+        true => ranges_of(unsent_of(findings)),
+        false => {
+            let places = places_of(&leg.source, &leg.topics().await?).await;
+            Vec::from_iter(
+                places
+                    .into_iter()
+                    .filter_map(|place| opened.end_of(&place.0, place.1).map(|end| (place, 0, end - 1))),
+            )
         }
-        let settled = BTreeSet::from_iter(dropped.iter().map(place_of));
-        places.retain(|place| !settled.contains(place));
-        skip(&back, ranges_of(&dropped)).await?;
+    };
+    let leaves_all_out = matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
+        || steps.gets_anonymous_copies(leg);
+    if leaves_all_out && (resting.is_settled || steps.asked.kind == OperationKind::Promote) {
+        let dropped = match resting.is_settled {
+            true => unsent.clone(),
+            false => {
+                let waiting = Waiting::at(steps)?;
+                findings.note_gaps(waiting.is_incomplete.then(|| format!(
+                    "some records exist only at {source} and may not be copied. The ledger does not list them, because the report that \
+                     counted them is missing or damaged"
+                )));
+                ranges_of(&waiting.moving)
+            }
+        };
+        let places = BTreeSet::from_iter(dropped.iter().map(|(place, ..)| place));
+        unsent.retain(|(place, ..)| !places.contains(place));
+        skip(leg, dropped).await?;
     }
-    let unsent = places.into_iter().filter_map(|place| {
-        let from = stored.get(&place).map_or(0, |position| position.source_offset);
-        let reopened_at = point.end_of(&place.0, place.1).filter(|end| *end > from)?;
-        Some((place, from, reopened_at - 1))
+    let positions = leg.stored_as(|position| position.source_offset).await?;
+    unsent.retain_mut(|(place, first, last)| {
+        *first = positions.get(place).map_or(*first, |position| *position.max(first));
+        // A refill brings the newer values too, in their order.
+        let home = (leg.remote_topic(&place.0), place.1);
+        first <= last && starting.refill().is_none_or(|repair| repair.damage(&home).is_none())
     });
-    let ranges = outdated_ranges(steps, Direction::Back, unsent.collect()).await?;
-    if !ranges.is_empty() {
-        let (id, target) = (back.flow.id(), &back.flow.target);
+    let outdated = outdated_ranges(steps, *direction, unsent).await?;
+    if !outdated.is_empty() {
         findings.note(format!("some records from before an earlier failover are not copied, because their keys have newer values at {target}; \
              `strait status {id} losses` lists them"));
     }
-    skip(&back, ranges).await
+    skip(leg, outdated).await
 }
 
 /// A source that lost its tail may have accepted newer values since, which are unsent. The refill leaves out the lost records with their keys.

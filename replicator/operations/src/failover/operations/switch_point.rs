@@ -135,17 +135,20 @@ impl Steps {
         Ok(())
     }
 
-    /// A failback of a way back opens the target of the configured flow, whose next operation needs the same point as after a promote.
+    /// A failback opens the target of the opposite flow, so it stores the same point as a promote of that flow would.
     pub(super) async fn mark_opposite_switch_point(&self) -> Result<(), NotDone> {
         let (flow, control) = (self.configured_flow()?, &self.context.control);
-        let opposite = flow.reversed().id();
-        let is_stored = self.opposite_switch_point()?.is_some_and(|point| point.is_final_for(&self.asked.id));
-        if is_stored || !control.is_derived(&self.id) || self.context.applied_flow(&opposite).is_none() {
+        let (opposite, mut point) = (flow.reversed().id(), self.opposite_switch_point()?.unwrap_or_default());
+        if point.is_final_for(&self.asked.id) || self.context.applied_flow(&opposite).is_none() {
             return Ok(());
         }
+        point.retain(&self.asked.all_at_target().complement(), &self.asked.id);
+        if point.ends.is_empty() {
+            point = SwitchPoint::at(self.asked.started_at_ms);
+        }
         let (cluster, topics) = (self.cluster(Side::Source).await?, self.topics_at(Side::Source).await?);
-        let mut point = SwitchPoint::at(self.asked.started_at_ms);
         point.operation.clone_from(&self.asked.id);
+        point.is_before_jump = false;
         let ends = ends_at(&cluster, &flow.source, &topics, IsolationLevel::ReadUncommitted).await?;
         add_ends(&mut point, &cluster, ends).await;
         control.write_document(&opposite, SWITCH_POINT, &point).await.map_err(NotDone::not_yet)
