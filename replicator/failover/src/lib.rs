@@ -54,7 +54,7 @@ pub mod report;
 pub mod repair;
 // The search for it in both logs.
 pub mod damage_search;
-// The lost records whose keys have newer values there.
+// The lost or unsent records whose keys have newer values.
 pub mod outdated_values;
 // Which cluster has which offsets of that source.
 pub mod stretches;

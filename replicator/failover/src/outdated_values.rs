@@ -1,4 +1,4 @@
-//! Finds the records that a refill must not append to a compacted partition, because it already has newer values for their keys.
+//! Finds the records that Strait must not append to a compacted partition, because it already has newer values for their keys.
 
 use std::collections::BTreeMap;
 
@@ -43,6 +43,47 @@ impl OutdatedValues {
     }
 }
 
+/// The same for the unsent records of a failover. It takes them in first, so its memory does not grow with the newer ones.
+#[derive(Debug, Default)]
+pub struct OutdatedUnsent {
+    /// The offset of each record, with its key.
+    records: Vec<(i64, Option<Fingerprint>)>,
+    /// Whether each of these keys has a newer value.
+    keys: BTreeMap<Fingerprint, bool>,
+}
+
+impl OutdatedUnsent {
+    pub fn add_unsent(&mut self, record: &Record) {
+        let key = key_of(record);
+        self.records.push((record.offset, key));
+        self.keys.extend(key.map(|key| (key, false)));
+    }
+
+    /// Whether a newer record could make any difference.
+    pub fn has_keys(&self) -> bool {
+        !self.keys.is_empty()
+    }
+
+    pub fn add_newer(&mut self, record: &Record) {
+        if let Some(is_outdated) = key_of(record).and_then(|key| self.keys.get_mut(&key)) {
+            *is_outdated = true;
+        }
+    }
+
+    /// The first and last offset of each run of outdated records.
+    pub fn ranges(&self) -> Vec<(i64, i64)> {
+        let is_outdated =
+            |(_, key): &(i64, Option<Fingerprint>)| key.is_some_and(|key| self.keys.get(&key) == Some(&true));
+        let runs = self.records.chunk_by(|one, next| is_outdated(one) == is_outdated(next));
+        runs.filter_map(|run| Some((run.first().filter(|first| is_outdated(first))?.0, run.last()?.0)))
+            .collect()
+    }
+}
+
+fn key_of(record: &Record) -> Option<Fingerprint> {
+    record.key.is_some().then(|| KEY.fingerprint(record))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -69,6 +110,20 @@ mod tests {
             records(newer).for_each(|record| outdated.add_newer(&record));
             records(older).for_each(|record| outdated.add_older(&record));
             assert_eq!(outdated.ranges(), expected, "{older} behind {newer}");
+        }
+    }
+
+    #[test]
+    fn a_replay_leaves_out_the_keys_that_were_written_since() {
+        for (unsent, newer, expected) in [
+            ("a1 b1", "", vec![]),
+            ("a1 b1 c1 a2", "a9 b9 d9", vec![(0, 1), (3, 3)]),
+            ("a1 a2", "a2", vec![(0, 1)]),
+        ] {
+            let mut outdated = OutdatedUnsent::default();
+            records(unsent).for_each(|record| outdated.add_unsent(&record));
+            records(newer).for_each(|record| outdated.add_newer(&record));
+            assert_eq!(outdated.ranges(), expected, "{unsent} behind {newer}");
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Drops, exports or replays the records that the source accepted and Strait had not yet copied.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use strait_failover::operation::{Direction, OperationKind, Unsent};
-use strait_failover::outdated_values::OutdatedValues;
+use strait_failover::outdated_values::{OutdatedUnsent, OutdatedValues};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
@@ -349,34 +349,28 @@ async fn outdated_ranges(
         compacted.contains(topic) && remote.is_some_and(|remote| remote.partitions.contains_key(partition))
     });
     let ranges = read_each(unsent, |(place, first_offset, last_offset)| async move {
-        let (remote, mut records) = (leg.remote_topic(&place.0), Vec::new());
+        let (remote, mut outdated) = (leg.remote_topic(&place.0), OutdatedUnsent::default());
         let source = leg.copied_reader(&place).committed().without(copies_at_source.clone());
         read_from(&source, first_offset, |record| {
-            // A copy of the key, because the record shares the memory of its whole batch.
-            records.push((record.offset, record.key.map(|key| key.to_vec())));
+            if record.offset <= last_offset {
+                outdated.add_unsent(&record);
+            }
             record.offset < last_offset
         })
         .await?;
-        records.retain(|(offset, _)| *offset <= last_offset);
-        if records.is_empty() {
+        if !outdated.has_keys() {
             return Ok(Vec::new());
         }
-        let mut current: HashSet<&[u8]> = records.iter().filter_map(|(_, key)| key.as_deref()).collect();
         // Records before the switch point may be unsent ones of an even earlier failover.
         let copied_until = stored.get(&place).map(|position| position.target_offset);
         let from = point.end_of(&remote, place.1).or(copied_until);
         let target = leg.target_reader(&place).committed().without(copies_at_target.clone());
         read_from(&target, from.unwrap_or(0), |record| {
-            if let Some(key) = record.key {
-                current.remove(&key[..]);
-            }
+            outdated.add_newer(&record);
             true
         })
         .await?;
-        let is_outdated = |key: &Option<Vec<u8>>| key.as_deref().is_some_and(|key| !current.contains(key));
-        let runs = records.chunk_by(|one, next| is_outdated(&one.1) == is_outdated(&next.1));
-        let outdated = runs.filter(|run| is_outdated(&run[0].1));
-        Ok(Vec::from_iter(outdated.map(|run| (place.clone(), run[0].0, run[run.len() - 1].0))))
+        Ok(Vec::from_iter(outdated.ranges().into_iter().map(|(first, last)| (place.clone(), first, last))))
     });
     let ranges: Vec<SkippedRange> = ranges.await?.concat();
     if ranges.len() > MOST_OUTDATED_RANGES {
