@@ -1,5 +1,6 @@
 //! What a cluster that was unreachable during an operation still needs when it returns.
 
+use crate::active_side::ActiveRecord;
 use crate::operation::{Operation, OperationKind, OperationState, Side};
 
 /// If an automatic reverse fails, it is begun again after this time, up to `MOST_ATTEMPTS` times.
@@ -26,6 +27,21 @@ impl Duty {
             && operation.options.deny_writes;
         let opens = is_left_closed.then_some(if is_aborted { leaves } else { leaves.other() });
         (is_left_closed || closes_source).then_some(Self { opens, closes_source })
+    }
+
+    /// The operation whose duty counts after the `last` one of a flow has ended. `earlier` has the reported ones, the newest first.
+    pub fn bearer(
+        last: Operation,
+        record: &ActiveRecord,
+        mut earlier: impl Iterator<Item = Operation>,
+    ) -> Option<Operation> {
+        let is_move =
+            |one: &Operation| one.state == OperationState::Done && one.kind != OperationKind::Reverse;
+        if Self::of(&last).is_some() || is_move(&last) {
+            return Some(last).filter(|last| last.id == record.operation);
+        }
+        // A reverse opens nothing. Neither does a failback that was aborted, or that awaits its approval.
+        earlier.find(is_move).filter(|moved| moved.kind.leaves() == Side::Source && record.is_away())
     }
 
     /// The part that is still to be done, and can be done now.
@@ -120,6 +136,30 @@ mod tests {
         ] {
             let duty = Duty::due(&ended(kind, Done, Step::OpenTarget), since);
             assert_eq!(duty.map(|duty| (duty.opens, duty.closes_source)), expected, "{kind:?} {since:?}");
+        }
+    }
+
+    #[test]
+    fn a_duty_outlasts_the_operations_that_move_nobody() {
+        let of = |kind, state, at_ms| Operation {
+            state,
+            ..Operation::new("east--west", kind, Options::default(), at_ms)
+        };
+        let record = |operation: &Operation| ActiveRecord::of(operation, ("east", "west"), None);
+        let (failover, reverse, failback) =
+            (of(Failover, Done, 1), of(Reverse, Done, 2), of(Failback, Done, 3));
+        let (aborted, stayed) = (of(Failback, Aborted, 3), of(Promote, Aborted, 4));
+        // The last operation, the one that wrote the record, the earlier ones, and the bearer.
+        for (last, recorded, earlier, expected) in [
+            (&failover, &failover, vec![], Some(&failover)),
+            (&failover, &reverse, vec![], None),
+            (&reverse, &reverse, vec![&failover], Some(&failover)),
+            (&aborted, &aborted, vec![&reverse, &failover], Some(&failover)),
+            (&reverse, &reverse, vec![&failback, &failover], None),
+            (&stayed, &stayed, vec![&failover], None),
+        ] {
+            let bearer = Duty::bearer(last.clone(), &record(recorded), earlier.into_iter().cloned());
+            assert_eq!(bearer.as_ref(), expected, "after {}", last.id);
         }
     }
 

@@ -159,15 +159,7 @@ impl FailoverOperations {
         let (context, id) = (&self.context, flow.id());
         let last = self.stored(&id).filter(|operation| !is_under_way(operation))?;
         let has_reversed = (last.kind, last.state) == (OperationKind::Reverse, OperationState::Done);
-        let operation = if Duty::of(&last).is_none() && (last.state != OperationState::Done || has_reversed) {
-            // A reverse opens nothing. Neither does a failback that was aborted, or that awaits its approval.
-            let is_move =
-                |one: &Operation| one.state == OperationState::Done && one.kind != OperationKind::Reverse;
-            let moved = context.reported_operations(&id).find(is_move);
-            moved.filter(|moved| moved.kind.leaves() == Side::Source && record.is_away())?
-        } else {
-            Some(last).filter(|last| last.id == record.operation)?
-        };
+        let operation = Duty::bearer(last, record, context.reported_operations(&id))?;
         let is_done = |part| context.control.intact_document(&id, part).as_ref() == Some(&operation.id);
         let mut since = Aftermath::default();
         since.is_source_up = !context.is_away(&flow.source);
