@@ -22,6 +22,8 @@ pub mod identity;
 pub mod closed_side;
 // What a cluster needs when it returns.
 pub mod duty;
+// What the status says about a flow whose clients have left.
+pub mod absence;
 // What moves have made of a flow.
 pub mod role;
 // What an operation does with a flow that stops or begins to copy.
