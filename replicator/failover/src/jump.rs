@@ -5,6 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::switch_point::SwitchPoint;
+use crate::{Offsets, Place};
+
 /// Covers a partition whose rate was too low to measure.
 pub const LEAST_JUMP: i64 = 1_000;
 /// The source may have been faster than it was measured to be.
@@ -60,6 +63,55 @@ impl Growth {
             self.high_watermark - LEAST_JUMP / 2 > stored.likely_end(self.seen_at_ms, longest_ms);
         let differs = self.high_watermark != stored.high_watermark || stored.rate() - self.rate() >= 1.0;
         is_overtaken || differs && self.measured_ms > 0 && self.seen_at_ms - stored.seen_at_ms >= refresh_ms
+    }
+}
+
+/// A partition that keeps its offsets, and whose clients move.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Jumping {
+    pub source: Place,
+    pub remote: Place,
+    /// The source offset up to which it is stored as copied.
+    pub position: i64,
+}
+
+impl Jumping {
+    pub fn new(source: Place, remote: Place, position: i64) -> Self {
+        Self { source, remote, position }
+    }
+}
+
+/// Where the remote partitions continue.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Jump {
+    /// The offset of each one's next record.
+    pub goals: Offsets,
+    /// Those of the goals that may be too low, because the end of their source partitions was never measured.
+    pub unmeasured: Offsets,
+    /// The number of offsets by which each one ends behind the offset at which its source continued when that was last opened.
+    pub overlaps: Offsets,
+}
+
+impl Jump {
+    /// `ends` are those of the remote partitions, and `likely_ends` those of the source. `opened` says where the source was last opened.
+    pub fn of(partitions: &[Jumping], ends: &Offsets, likely_ends: &Offsets, opened: &SwitchPoint) -> Self {
+        let mut jump = Self::default();
+        jump.goals.extend(ends.iter().map(|(remote, end)| (remote.clone(), end + LEAST_JUMP)));
+        for Jumping { source, remote, position } in partitions {
+            let Some(&end) = ends.get(remote) else { continue };
+            // The copy may not have reached the offset to which an earlier failover made the source jump.
+            let continued_at = opened.ends.get(&source.0).and_then(|ends| ends.get(&source.1)).copied();
+            let likely_end = likely_ends.get(source).copied();
+            let goal = [continued_at, likely_end].into_iter().flatten().fold(end.max(*position), i64::max)
+                + LEAST_JUMP;
+            jump.goals.insert(remote.clone(), goal);
+            jump.unmeasured.extend(likely_end.is_none().then(|| (remote.clone(), goal)));
+            let overlap = continued_at.filter(|offset| (*position..end).contains(offset));
+            jump.overlaps.extend(overlap.map(|offset| (remote.clone(), end - offset)));
+        }
+        jump
     }
 }
 
@@ -121,5 +173,30 @@ mod tests {
             !measured([7; 20]).outdates(Some(measured([7])), 60_000, 10_000),
             "an idle partition costs no writes"
         );
+    }
+
+    #[test]
+    fn a_partition_jumps_past_everything_that_its_source_may_have() {
+        let (source, remote) = (("orders".to_owned(), 0), ("east.orders".to_owned(), 0));
+        // The position, the source's likely end, where the source was last opened; the goal, and the overlap. The remote log ends at 50.
+        for (position, likely_end, continued_at, goal, overlap) in [
+            (50, Some(700), None, 1_700, None),
+            (50, None, None, 1_050, None),
+            (90, Some(70), None, 1_090, None),
+            (0, Some(70), Some(2_000), 3_000, None),
+            (10, Some(70), Some(30), 1_070, Some(20)),
+            (40, Some(70), Some(30), 1_070, None),
+        ] {
+            let mut opened = SwitchPoint::default();
+            opened.ends.extend(continued_at.map(|offset| (source.0.clone(), [(0, offset)].into())));
+            let jump = Jump::of(
+                &[Jumping::new(source.clone(), remote.clone(), position)],
+                &[(remote.clone(), 50)].into(),
+                &likely_end.map(|end| (source.clone(), end)).into_iter().collect(),
+                &opened,
+            );
+            assert_eq!((jump.goals[&remote], jump.overlaps.get(&remote).copied()), (goal, overlap));
+            assert_eq!(jump.unmeasured.is_empty(), likely_end.is_some());
+        }
     }
 }

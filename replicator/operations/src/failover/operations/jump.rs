@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::Cluster;
-use strait_failover::jump::LEAST_JUMP;
+use strait_failover::jump::{Jump, Jumping, LEAST_JUMP};
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
@@ -30,15 +30,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The id of an operation, and the offset to which each remote partition jumps in it.
 type StoredJump = (String, Vec<(Place, i64)>);
 
-/// A partition that keeps its offsets, and whose clients move.
-struct Jumping {
-    source: Place,
-    remote: Place,
-    /// The source offset up to which it is stored as copied.
-    position: i64,
-    /// The offsets that the flow was still filling.
-    padded: Option<(i64, i64)>,
-}
+/// The offsets that the flow was still filling in each remote partition.
+type Padded = BTreeMap<Place, (i64, i64)>;
 
 impl Steps {
     /// Extends the remote partitions with markers. Returns what was done.
@@ -53,28 +46,7 @@ impl Steps {
         let goals = match stored.filter(|(id, _)| *id == self.asked.id) {
             Some((_, goals)) => goals,
             None => {
-                let mut jumping = self.jumping(&flow, &target).await?;
-                let likely_ends = growth.likely_ends(&self.context, &flow);
-                let uncopied = self.never_copied_back(&flow, &target, &jumping).await?;
-                if uncopied.iter().any(|one| !likely_ends.contains_key(&one.source)) {
-                    findings.note_gap(format!("Strait does not know how far applications wrote at {}, so new records at {} may get the same offsets", flow.source, flow.target));
-                }
-                jumping.extend(uncopied);
-                // The copy may not have reached the offsets to which an earlier failover made the source jump.
-                let opened = self.opposite_switch_point()?.unwrap_or_default();
-                for one in &mut jumping {
-                    one.position = one.position.max(opened.end_of(&one.source.0, one.source.1).unwrap_or(0));
-                }
-                let topics =
-                    Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
-                // The position stands in for an end that is not known.
-                let ends = available_ends(&target, &flow.target, &topics)
-                    .await?
-                    .into_iter()
-                    .map(|(place, end)| (place, end.unwrap_or(0)))
-                    .collect();
-                self.check_earlier_jump(&opened, &jumping, &ends, findings)?;
-                let goals = goals(ends, &jumping, &likely_ends, findings);
+                let goals = self.goals(&flow, &target, growth, findings).await?;
                 self.store(JUMP, &(self.asked.id.clone(), goals.clone())).await?;
                 goals
             }
@@ -112,13 +84,9 @@ impl Steps {
                 "{reason}; an application whose stored offset was never copied may skip new records there"
             ));
         }
-        let padded = self
-            .jumping(&flow, &target)
-            .await?
-            .into_iter()
-            .filter(|one| replicated.contains_key(&one.remote))
-            .filter_map(|one| Some((one.remote, one.padded?)));
-        delete_fillers(&target, &flow.target, padded.collect(), &replicated, findings).await?;
+        let (_, mut padded) = self.jumping(&flow, &target).await?;
+        padded.retain(|remote, _| replicated.contains_key(remote));
+        delete_fillers(&target, &flow.target, padded, &replicated, findings).await?;
         if !refused.is_empty() {
             findings.note_gap(format!(
                 "{} refuses the transaction markers that would advance its offsets past the source's end, so an \
@@ -133,21 +101,56 @@ impl Steps {
         ))
     }
 
-    /// The remote partitions that jump, each with its source partition and the position that the flow has stored for it.
-    async fn jumping(&self, flow: &Flow, target: &Cluster) -> Result<Vec<Jumping>, NotDone> {
+    /// The offset of each remote partition's next record.
+    async fn goals(
+        &self,
+        flow: &Flow,
+        target: &Cluster,
+        growth: &SourceGrowth,
+        findings: &mut Findings,
+    ) -> Result<Vec<(Place, i64)>, NotDone> {
+        let ((mut jumping, _), likely_ends) =
+            (self.jumping(flow, target).await?, growth.likely_ends(&self.context, flow));
+        let uncopied = self.never_copied_back(flow, target, &jumping).await?;
+        if uncopied.iter().any(|one| !likely_ends.contains_key(&one.source)) {
+            findings.note_gap(format!("Strait does not know how far applications wrote at {}, so new records at {} may get the same offsets", flow.source, flow.target));
+        }
+        jumping.extend(uncopied);
+        let topics = Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
+        // The position stands in for an end that is not known.
+        let ends = available_ends(target, &flow.target, &topics).await?;
+        let ends = ends.into_iter().map(|(place, end)| (place, end.unwrap_or(0))).collect();
+        let opened = self.opposite_switch_point()?.unwrap_or_default();
+        let Jump { goals, unmeasured, overlaps, .. } = Jump::of(&jumping, &ends, &likely_ends, &opened);
+        self.check_earlier_jump(&opened, &overlaps, findings)?;
+        if !unmeasured.is_empty() {
+            findings.note(format!(
+                "Strait had not yet measured where some source partitions end, so their offsets jump by only {LEAST_JUMP} beyond the \
+                 copy, which may be too little. They continue at: {}",
+                named(&unmeasured)
+            ));
+        }
+        Ok(goals.into_iter().collect())
+    }
+
+    /// The partitions that jump, by the positions that the flow has stored.
+    async fn jumping(&self, flow: &Flow, target: &Cluster) -> Result<(Vec<Jumping>, Padded), NotDone> {
         let mut copied = self.copied_by(flow).await?;
         copied.retain(|topic, _| flow.keeps_offsets(topic) && !self.asked.already_moved.contains(topic));
         let known = self.state(&flow.target);
         let state = known.read(target, &flow.target, Isolation::OutsideTransactions).await?;
-        let jumping = newest_positions(&state, &self.id).filter_map(|(source, position)| {
-            let remote = (copied.get(&source.0)?.clone(), source.1);
-            let padded = position
-                .alignment()
-                .filter(|alignment| alignment.is_padding)
-                .and_then(|alignment| alignment.padded);
-            Some(Jumping { source, remote, position: position.source_offset, padded })
-        });
-        Ok(jumping.collect())
+        let (mut jumping, mut padded) = (Vec::new(), Padded::new());
+        for (source, position) in newest_positions(&state, &self.id) {
+            let Some(remote) = copied.get(&source.0).map(|remote| (remote.clone(), source.1)) else {
+                continue;
+            };
+            let padding = position.alignment().filter(|alignment| alignment.is_padding);
+            padded.extend(
+                padding.and_then(|alignment| alignment.padded).map(|offsets| (remote.clone(), offsets)),
+            );
+            jumping.push(Jumping::new(source, remote, position.source_offset));
+        }
+        Ok((jumping, padded))
     }
 
     /// The partitions of a way back that has no position for them, because its source was lost before it ran.
@@ -169,7 +172,7 @@ impl Steps {
             let jumps = returning.selects(&topic).is_selected()
                 && flow.keeps_offsets(&topic)
                 && !self.asked.already_moved.contains(&topic);
-            jumps.then_some(Jumping { source: (topic, remote.1), remote, position: 0, padded: None })
+            jumps.then_some(Jumping::new((topic, remote.1), remote, 0))
         });
         Ok(jumping.collect())
     }
@@ -204,8 +207,7 @@ impl Steps {
     fn check_earlier_jump(
         &self,
         opened: &SwitchPoint,
-        jumping: &[Jumping],
-        ends: &Offsets,
+        overlaps: &Offsets,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
@@ -214,19 +216,9 @@ impl Steps {
         if !self.asked.flow_ran && role.has_unsent && (last.is_none() || opened.operation.is_empty()) {
             findings.note(format!("Strait could not check whether the earlier failover advanced the offsets far enough, because only {} stores them", flow.source));
         }
-        if self.asked.flow_ran || last.is_none_or(|last| last.kind != OperationKind::Failover) {
-            return Ok(());
+        if !self.asked.flow_ran && last.is_some_and(|last| last.kind == OperationKind::Failover) {
+            note_short_jump(&format!("the earlier failover to {}", flow.source), overlaps, findings);
         }
-        let overlaps = jumping.iter().filter_map(|one| {
-            let continued_at = *opened
-                .ends
-                .get(&one.source.0)?
-                .get(&one.source.1)
-                .filter(|offset| **offset >= one.position)?;
-            Some((one.remote.clone(), ends.get(&one.remote)? - continued_at))
-                .filter(|(_, offsets)| *offsets > 0)
-        });
-        note_short_jump(&format!("the earlier failover to {}", flow.source), &overlaps.collect(), findings);
         Ok(())
     }
 }
@@ -238,37 +230,11 @@ fn note_short_jump(failover: &str, overlaps: &Offsets, findings: &mut Findings) 
     }
 }
 
-/// The offset of each remote partition's next record.
-fn goals(
-    mut ends: Offsets,
-    jumping: &[Jumping],
-    likely_ends: &Offsets,
-    findings: &mut Findings,
-) -> Vec<(Place, i64)> {
-    let mut unmeasured = Offsets::new();
-    for one in jumping {
-        let Some(end) = ends.get_mut(&one.remote) else { continue };
-        *end = one.position.max(*end);
-        match likely_ends.get(&one.source) {
-            Some(likely_end) => *end = (*likely_end).max(*end),
-            None => _ = unmeasured.insert(one.remote.clone(), *end + LEAST_JUMP),
-        }
-    }
-    if !unmeasured.is_empty() {
-        findings.note(format!(
-            "Strait had not yet measured where some source partitions end, so their offsets jump by only {LEAST_JUMP} beyond the \
-             copy, which may be too little. They continue at: {}",
-            named(&unmeasured)
-        ));
-    }
-    ends.into_iter().map(|(place, end)| (place, end + LEAST_JUMP)).collect()
-}
-
 /// Deletes the fillers of partitions that were being padded, which consumers would read as empty records.
 async fn delete_fillers(
     target: &Cluster,
     alias: &str,
-    padded: BTreeMap<Place, (i64, i64)>,
+    padded: Padded,
     ends: &Offsets,
     findings: &mut Findings,
 ) -> Result<(), NotDone> {
