@@ -30,6 +30,8 @@ pub mod role;
 pub mod copy_turn;
 // The topics that move, or that have moved.
 pub mod topic_set;
+// Which topics an operation moves.
+pub mod scope;
 // The topics that fail over along a way back.
 pub mod returning_topics;
 // Which offsets a move commits for each group.

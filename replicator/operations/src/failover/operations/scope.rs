@@ -1,13 +1,14 @@
-//! Finds the topics that an operation moves.
+//! Gathers what decides the topics of an operation. `strait-failover` has the rule.
 
 use std::collections::BTreeSet;
 
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::operation::Operation;
 use strait_failover::returning_topics::ReturningTopics;
+use strait_failover::scope::Scope;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
-use strait_replicator_core::selection::TopicFilter;
+
 use strait_replicator_flow::configuration::Flow;
 
 use super::{Asked, FailoverOperations, OperationError};
@@ -37,120 +38,38 @@ impl FailoverOperations {
             is_move: asked.is_move,
             ..Operation::new(&id, asked.kind, asked.options, 0)
         };
-        let control = &self.context.control;
-        if let Some(opposite) = opposite.as_ref().filter(|opposite| {
-            asked.is_emergency()
-                && (control.is_derived(&id) || control.role(&opposite.id()).split().is_some())
-        }) {
-            self.scope_return(&mut operation, opposite, asked, copied)?;
-            return asked.unless_too_long(operation);
-        }
-        if !asked.topics.is_empty() && control.is_derived(&id) {
-            return Err(asked.wrong_topics(format!("no topics for a planned operation of the reverse flow {id}; `strait move` can move single topics once both \
-                 clusters are up to date")));
-        }
-        let is_outdated = control.role(&id).is_held
-            && control.role(&flow.reversed().id()).has_unsent
-            && record.is_some_and(|record| record.has_all_at(&flow.source));
-        if is_outdated && asked.is_move && asked.is_emergency() && !asked.topics.is_empty() {
-            return Err(asked.needs_all_topics(&flow.target));
-        }
-        let at_target =
-            record.filter(|record| record.flow() == id).map_or(TopicSet::NONE, ActiveRecord::at_target);
-        let mut known = BTreeSet::from_iter(copied.keys().chain(at_target.names()).cloned());
-        if let Some(opposite) = opposite.filter(|_| {
-            asked.kind == OperationKind::Failback && at_target.is_open_ended() && !asked.topics.is_empty()
-        }) {
-            // Only the reverse flow has copied the topics that were created at the target.
-            known.extend(self.copied_topics(&opposite).await?.into_values());
-        }
-        operation.topics = asked.named_topics(&known, &at_target)?;
-        operation.begin_with(&at_target, &known);
-        asked.unless_too_long(operation)
-    }
-
-    /// Finds the topics of a failover from a cluster to which the `opposite` flow has moved them.
-    fn scope_return(
-        &self,
-        failover: &mut Operation,
-        opposite: &Flow,
-        asked: &Asked,
-        copied: &CopiedTopics,
-    ) -> Result<(), OperationError> {
-        let (control, flow) = (&self.context.control, opposite.reversed());
-        let moved = control.role(&opposite.id()).split().unwrap_or(TopicSet::ALL);
-        let is_copying = control.is_derived(&flow.id()) && self.is_copied_back(opposite);
-        let own_split = control
-            .role(&flow.id())
-            .split()
-            .filter(|_| control.is_derived(&flow.id()) && !control.role(&flow.id()).is_held);
-        let policy = selection_of(opposite).map_err(OperationError::Target)?.policy;
-        let topics = ReturningTopics::new(copied, &moved, own_split, |topic| {
-            policy.remote_topic(opposite.name_of_source(), topic)
-        });
-        topics.scope(failover, asked.matching(topics.lost())?);
-        if !failover.topics.is_empty() && !is_copying {
-            return Err(asked.needs_all_topics(&flow.target));
-        }
-        Ok(())
+        let (control, opposite_id) = (&self.context.control, flow.reversed().id());
+        let (role, opposite_role) = (control.role(&id), control.role(&opposite_id));
+        let mut scope = Scope::new(&asked.topics);
+        (scope.record, scope.is_derived) = (record, control.is_derived(&id));
+        scope.is_held_since_failover = role.is_held && opposite_role.has_unsent;
+        let is_return = asked.is_emergency() && (scope.is_derived || opposite_role.split().is_some());
+        let scoped = match opposite {
+            Some(opposite) if is_return => {
+                scope.is_copying_back = scope.is_derived && self.is_copied_back(&opposite);
+                let moved = opposite_role.split().unwrap_or(TopicSet::ALL);
+                let returned = role.split().filter(|_| scope.is_derived && !role.is_held);
+                let policy = selection_of(&opposite).map_err(OperationError::Target)?.policy;
+                let topics = ReturningTopics::new(copied, &moved, returned, |topic| {
+                    policy.remote_topic(opposite.name_of_source(), topic)
+                });
+                scope.apply_to_return(&mut operation, &topics)
+            }
+            _ => {
+                let mut known = BTreeSet::from_iter(copied.keys().cloned());
+                if let Some(opposite) = opposite.filter(|_| scope.includes_topics_of_target(&operation)) {
+                    known.extend(self.copied_topics(&opposite).await?.into_values());
+                }
+                scope.apply(&mut operation, known)
+            }
+        };
+        scoped.map_err(|wrong| asked.wrong_topics(wrong.allowed(&id, &flow.target)))?;
+        Ok(operation)
     }
 }
 
 impl Asked {
     pub(super) fn wrong_topics(&self, allowed: impl Into<String>) -> OperationError {
         OperationError::Option { key: "topics", value: self.topics.join(", "), allowed: allowed.into() }
-    }
-
-    /// The other topics would be copied to a cluster that no reverse has examined.
-    fn needs_all_topics(&self, cluster: &str) -> OperationError {
-        self.wrong_topics(format!("no topics, because Strait was not keeping {cluster} up to date, so all topics fail over to it together"))
-    }
-
-    /// The flow will leave the moved topics out by patterns, whose size is limited.
-    fn unless_too_long(&self, operation: Operation) -> Result<Operation, OperationError> {
-        let fits = |topics: TopicSet| TopicFilter::new(&[], &topics.exclusions()).is_ok();
-        match fits(operation.others_at_target()) && fits(operation.all_at_target()) {
-            true => Ok(operation),
-            false => Err(self.wrong_topics("fewer topics, or none in order to move them all")),
-        }
-    }
-
-    /// Those of the `candidates` that a pattern matches under either of their names.
-    fn matching(&self, candidates: &CopiedTopics) -> Result<BTreeSet<String>, OperationError> {
-        let mut named = BTreeSet::new();
-        for pattern in &self.topics {
-            let filter = TopicFilter::new(std::slice::from_ref(pattern), &[])
-                .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))?;
-            let mut matching = candidates
-                .iter()
-                .filter(|(topic, other)| filter.includes(topic) || filter.includes(other))
-                .peekable();
-            if matching.peek().is_none() {
-                return Err(self.wrong_topics(format!(
-                    "patterns of copied topics whose clients have yet to move, but `{pattern}` matches none"
-                )));
-            }
-            named.extend(matching.map(|(topic, _)| topic.clone()));
-        }
-        Ok(named)
-    }
-
-    /// See [`Operation::topics`].
-    fn named_topics(
-        &self,
-        known: &BTreeSet<String>,
-        at_target: &TopicSet,
-    ) -> Result<BTreeSet<String>, OperationError> {
-        let is_return = self.kind.leaves() == Side::Target;
-        if self.topics.is_empty() && is_return && !at_target.is_open_ended() {
-            return Ok(at_target.names().clone());
-        }
-        if !self.topics.is_empty() && self.kind == OperationKind::Reverse {
-            return Err(
-                self.wrong_topics("no topics, because a reverse copies back all topics that have moved")
-            );
-        }
-        let candidates = known.iter().filter(|topic| at_target.contains(topic) == is_return);
-        self.matching(&candidates.map(|topic| (topic.clone(), topic.clone())).collect())
     }
 }
