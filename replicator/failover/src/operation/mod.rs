@@ -1,6 +1,8 @@
 //! The steps of promote, failover, reverse and failback: which follow each other, which can be undone, and which side is open for
 //! writes after each. A flow copies from its source to its target; its reverse flow copies back.
 
+// How long a step may take.
+mod deadline;
 // An operation and how far it is.
 mod progress;
 // What is done, one at a time.
@@ -12,6 +14,7 @@ use serde_json::{Map, Value};
 use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
+pub use deadline::Deadline;
 pub use progress::{AbortError, Next, Operation, OperationState, StepRecord, Superseded};
 pub use step::{Direction, Side, Step};
 

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Next, Operation, OperationKind, Side, Step};
+use strait_failover::operation::{Deadline, Next, Operation, Side, Step};
 use strait_failover::report::Findings;
-use strait_failover::scale::Scale;
+
 use strait_replicator_flow::clock::unix_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
@@ -25,13 +25,6 @@ use crate::failover::hooks::{self, HookEvent};
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Between attempts of a step that waits for a timeout of a broker.
 const TIMEOUT_INTERVAL: Duration = Duration::from_secs(1);
-/// An attempt that has begun may finish this long after the deadline.
-const GRACE: Duration = Duration::from_secs(10);
-/// The limit for one attempt of a step that reads records of every partition, and cannot report progress meanwhile.
-const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
-/// A failover gives up the steps before it opens the target after this long. It leaves a margin above the 8 s in which the
-/// lease of a dead daemon ends.
-const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
 
 /// Why this daemon stops carrying an operation out.
 #[derive(Debug, thiserror::Error)]
@@ -202,13 +195,13 @@ impl Runner {
     /// Tries a step until it is done, its deadline passes, or somebody aborts the operation.
     async fn attempt(&mut self, lease: &Lease, step: Step) -> Result<Attempts, Stopped> {
         let scale = self.steps.scale();
-        let (limit, attempt_limit) = self.limits(step, scale);
+        let deadline = Deadline::of(&self.operation, step, scale);
         // Each attempt lists the topics again, which must not slow down the flow that it waits for.
         let pause = scale.apply(RETRY_INTERVAL);
         let (mut progressed_at, mut reached) = (Instant::now(), 0);
         loop {
             let found_before = self.findings.clone();
-            let tried = self.try_once(step, attempt_limit).await;
+            let tried = self.try_once(step, deadline.attempt).await;
             if self.findings != found_before {
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
             }
@@ -220,7 +213,7 @@ impl Runner {
             if progress > reached || awaits_timeout {
                 (reached, progressed_at) = (progress.max(reached), Instant::now());
             }
-            if is_lasting || progressed_at.elapsed() >= limit {
+            if is_lasting || progressed_at.elapsed() >= deadline.without_progress {
                 return Ok(Attempts::Over(reason));
             }
             if self.operation.waits_for != reason {
@@ -248,22 +241,6 @@ impl Runner {
             tried = timeout(limit, Box::pin(steps.perform(step, operations, operation, findings))) => {
                 Ok(tried.unwrap_or_else(|_| Err(NotDone::not_yet(format!("a cluster did not answer within {limit:?}")))))
             }
-        }
-    }
-
-    /// The time that a step may take without progress, and the time that one attempt may take.
-    fn limits(&self, step: Step, scale: Scale) -> (Duration, Duration) {
-        let Operation { options, kind, is_drill, .. } = &self.operation;
-        let limit = Duration::from_millis(options.step_timeout_ms);
-        let limit = if starts_flow(step) { scale.apply(limit) } else { limit };
-        match step {
-            Step::CommitGroups | Step::PauseFlow if *kind == OperationKind::Failover && !is_drill => {
-                (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
-            }
-            Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => {
-                (limit, scale.apply(READING_LIMIT))
-            }
-            _ => (limit, limit + Duration::from_millis(options.quiet_ms) + scale.apply(GRACE)),
         }
     }
 
@@ -311,11 +288,6 @@ impl Runner {
         // Every write is followed by a read. So a daemon that takes over meanwhile either sees this write, or is seen here.
         if lease.is_held() || operation.state.has_ended() { Ok(()) } else { Err(Stopped::TakenOver) }
     }
-}
-
-/// A flow that starts shows no progress until it has found the position of every partition.
-fn starts_flow(step: Step) -> bool {
-    matches!(step, Step::RunFlow | Step::RunReverse)
 }
 
 /// Why somebody wants the operation aborted, if that is still possible.
