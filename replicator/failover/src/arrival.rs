@@ -79,4 +79,20 @@ mod tests {
             assert_eq!(arrival.may_pass(&(4..9), copy_end), expected, "{arrival:?} and {copy_end:?}");
         }
     }
+
+    #[test]
+    fn repeats_are_unknown_if_the_side_that_groups_leave_had_lost_copies() {
+        let at = |repeats| Landing::At { offset: 4, repeats };
+        for (was_counterpart_short, repeats, expected) in [
+            (false, Repeats::Nothing, Repeats::Nothing),
+            (true, Repeats::Nothing, Repeats::Unknown),
+            (true, Repeats::Copies(4..6), Repeats::Unknown),
+            (true, Repeats::Originals(4..6), Repeats::Originals(4..6)),
+        ] {
+            assert_eq!(
+                Arrival { was_counterpart_short, ..Arrival::default() }.judged(at(repeats)),
+                at(expected)
+            );
+        }
+    }
 }

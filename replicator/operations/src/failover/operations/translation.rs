@@ -75,16 +75,16 @@ impl Translation {
 
     /// Whether this partition at the side that clients move to had lost records.
     pub(super) fn is_refilled(&self, arrival: &Place) -> bool {
-        self.repair.as_ref().is_some_and(|repair| repair.damage(arrival).is_some())
+        self.lost_from(arrival).is_some()
+    }
+
+    fn lost_from(&self, arrival: &Place) -> Option<i64> {
+        Some(self.repair.as_ref()?.damage(arrival)?.lost_from)
     }
 
     fn facts(&self, place: &Place) -> Arrival {
         let mut facts = Arrival::default();
-        facts.lost_from = self
-            .repair
-            .as_ref()
-            .and_then(|repair| repair.damage(&self.arrival(place)))
-            .map(|damage| damage.lost_from);
+        facts.lost_from = self.lost_from(&self.arrival(place));
         facts.is_counterpart_recreated = self.recreated.contains(&place.0);
         facts.was_counterpart_short =
             self.switch_point.as_ref().is_some_and(|point| point.short_end(place).is_some());
@@ -99,12 +99,12 @@ impl Translation {
         for one @ (place, offset) in asked {
             let by_map =
                 unread.get(&(self.arrival(place), *offset)).copied().unwrap_or(Translated::NotCopied);
-            let unread = self.facts(place).first_unread(by_map);
+            let facts = self.facts(place);
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
-            translated.push((one.clone(), own, unread));
+            translated.push((one.clone(), facts, own, facts.first_unread(by_map)));
         }
-        let landings = read_each(translated, |(one, own, unread)| async move {
-            let landing = self.facts(&one.0).judged(self.landing(&one.0, one.1, own, unread).await?);
+        let landings = read_each(translated, |(one, facts, own, unread)| async move {
+            let landing = facts.judged(self.landing(&one.0, one.1, own, unread).await?);
             Ok((one, landing))
         });
         Ok(BTreeMap::from_iter(landings.await?))
