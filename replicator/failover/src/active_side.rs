@@ -50,6 +50,9 @@ pub struct ActiveRecord {
     /// The start of the last move that has stopped the flow for the topics at its target. Version 0.3.0 paused the flow instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) flow_stopped_at_ms: Option<i64>,
+    /// When a failback has last stopped the opposite flow for all topics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) way_back_stopped_at_ms: Option<i64>,
     /// While an operation runs: the record of the opposite flow that it has replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replaced: Option<Box<Self>>,
@@ -110,7 +113,18 @@ impl ActiveRecord {
         let stopped_before = before
             .filter(|before| before.source == source && before.is_away())
             .and_then(|before| before.flow_stopped_at_ms);
+        let way_back_stopped_at_ms = match operation.kind {
+            OperationKind::Failback if operation.others_at_target() == TopicSet::NONE => operation
+                .steps
+                .iter()
+                .find(|begun| begun.step == Step::PauseReverse && begun.ended_at_ms.is_some())
+                .map(|begun| begun.started_at_ms),
+            _ => None,
+        };
         let record = Self {
+            way_back_stopped_at_ms: way_back_stopped_at_ms.or(before
+                .filter(|before| before.source == source)
+                .and_then(|before| before.way_back_stopped_at_ms)),
             flow_stopped_at_ms: has_stopped_flow.then_some(operation.started_at_ms).or(stopped_before),
             term,
             term_begun_by,
@@ -176,6 +190,7 @@ impl ActiveRecord {
             groups: self.groups.other(),
             moved_topics,
             returned_topics,
+            way_back_stopped_at_ms: None,
             ..self.clone()
         }
     }

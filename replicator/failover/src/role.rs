@@ -1,7 +1,8 @@
 //! What the moves between two clusters have made of a flow.
 //!
-//! A flow copies the topics that its configuration selects, that the [`ActiveRecord`] has at its source, and for which a move has brought its
-//! target up to date. The role says how far that last part has got. Every cluster that stores the record stores the role too.
+//! The [`ActiveRecord`] says where clients work, and when a move has stopped each direction of copying. That alone cannot start a flow,
+//! because a move must first bring the flow's stored state up to date. The role says how far that has got, and the record overrules an
+//! older role. Every cluster that stores the record stores the role too.
 
 use std::collections::BTreeSet;
 
@@ -89,6 +90,13 @@ impl Role {
             role.set_split(&at_target);
             (role.is_held, role.has_unsent, role.unsent_records) = (at_target == TopicSet::ALL, true, None);
         });
+    }
+
+    /// The same for the flow that is opposite to the one of the `record`, unless both are configured to run at once.
+    pub fn obey_as_way_back(&mut self, record: &ActiveRecord) {
+        if let Some(stopped_at_ms) = record.way_back_stopped_at_ms.filter(|at_ms| *at_ms > self.generation) {
+            *self = self.changed(stopped_at_ms, |role| role.is_held = true);
+        }
     }
 
     /// Those of the `counted` records of a way back that still wait for a decision.
@@ -188,6 +196,34 @@ mod tests {
             role.obey(&record);
             assert_eq!((role.is_held, role.moved_topics.len()), (is_held, moved), "{record:?}");
             assert_eq!(role.has_unsent, is_held || moved > 0);
+        }
+    }
+
+    #[test]
+    fn the_record_stops_a_way_back_whose_role_is_older_than_the_failback() {
+        let record = |topics: &[&str], until: Step| {
+            let mut failback = Operation::new("east--west", OperationKind::Failback, Options::default(), 10);
+            failback.topics = topics.iter().map(ToString::to_string).collect();
+            failback.begin_with(&TopicSet::ALL, []);
+            while let Next::Do(step) = failback.next()
+                && step != until
+            {
+                failback.begin(step, 100);
+                failback.finish(String::new(), true, 100);
+            }
+            ActiveRecord::of(&failback, ("east", "west"), None)
+        };
+        let promote = Operation::new("east--west", OperationKind::Promote, Options::default(), 200);
+        for (generation, record, is_held) in [
+            (50, record(&[], Step::RunFlow), true),
+            (50, ActiveRecord::of(&promote, ("east", "west"), Some(&record(&[], Step::RunFlow))), true),
+            (50, record(&[], Step::CompareBack), false),
+            (50, record(&["orders"], Step::RunFlow), false),
+            (150, record(&[], Step::RunFlow), false),
+        ] {
+            let mut role = Role { generation, ..Role::default() };
+            role.obey_as_way_back(&record);
+            assert_eq!(role.is_held, is_held, "{record:?}");
         }
     }
 }

@@ -160,6 +160,7 @@ mod tests {
     #[test]
     fn a_single_topic_is_found_under_its_name_at_the_source() {
         let record = ActiveRecord {
+            way_back_stopped_at_ms: None,
             denies_writes: true,
             flow_stopped_at_ms: None,
             term: 1,

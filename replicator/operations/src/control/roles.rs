@@ -34,7 +34,11 @@ impl Known {
         roles.sort_by_key(|(_, role)| role.generation);
         let mut roles = Roles::from_iter(roles);
         for record in self.newest_records().into_values() {
-            roles.entry(record.flow()).or_default().obey(record);
+            let (flow, way_back) = (record.flow(), format!("{}--{}", record.target, record.source));
+            if [&flow, &way_back].iter().any(|id| roles.get(*id).is_some_and(|role| role.derived.is_some())) {
+                roles.entry(way_back).or_default().obey_as_way_back(record);
+            }
+            roles.entry(flow).or_default().obey(record);
         }
         roles
     }
