@@ -51,10 +51,17 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
         let is_excused = record.is_optional
             || record.not_expected_at.contains(&route.to.site)
             || named.contains(id)
-            || has_come_back;
+            || has_come_back
+            || record.log == route.to && was_recreated(facts, &route.to);
         record.fate == Fate::Acknowledged && !is_excused && !is_filtered(facts, route, record)
     });
     absent
+}
+
+/// Whether Strait has reported that applications created this log again. It takes that for intended, and does not restore the earlier records.
+fn was_recreated(facts: &Facts, log: &LogId) -> bool {
+    facts.has(Circumstance::TwoWay)
+        && facts.named.iter().any(|named| named.log == *log && named.reason.as_deref() == Some("recreated"))
 }
 
 /// Whether a filter keeps the record from the route's end. That may be the filter of another flow, if that flow has brought the record's

@@ -458,3 +458,14 @@ fn a_warning_stays_due_for_stray_records_that_were_there_long_enough() {
         assert_eq!(facts.strayed.contains(&FLOW), is_due, "{lost_after_seconds}");
     }
 }
+
+#[test]
+fn only_a_reported_recreation_excuses_a_two_way_cluster_that_lacks_its_own_records() {
+    let mut facts = copied(Topic::Orders, &[0, 1]);
+    facts.records[2].log = log_id(West, Topic::Orders);
+    facts.circumstances.insert(Circumstance::TwoWay);
+    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
+    let (log, reason) = (log_id(West, Topic::Orders), Some("recreated".to_owned()));
+    facts.named.insert(Named { flow: FLOW.reversed(), log, first_offset: 3, last_offset: -1, reason });
+    assert_eq!(symptoms(&facts), []);
+}
