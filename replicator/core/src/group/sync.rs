@@ -41,6 +41,19 @@ impl Translated {
     pub fn name(self) -> &'static str {
         self.into()
     }
+
+    /// The same for a group that has read nothing at the source, if offsets are synced in both directions. The opposite flow commits
+    /// offset 0 for records that the source has lost, so that offset must not move the group past those records at the target.
+    pub fn unless_ahead_of(self, committed: Option<i64>) -> Self {
+        match (self, committed) {
+            (Self::Exact(offset) | Self::NotYetCopied(offset), Some(committed))
+                if (0..offset).contains(&committed) =>
+            {
+                Self::Exact(committed)
+            }
+            _ => self,
+        }
+    }
 }
 
 /// The group of the same name at the target.
@@ -335,5 +348,20 @@ mod tests {
         let outcome = sync_group([(TOPIC, places.into_iter())].into_iter(), &idle(&[(0, 9)]));
         assert_eq!(outcome.state, GroupState::NoMapping);
         assert_eq!(outcome.commits().collect::<Vec<_>>(), [(TOPIC, 1, 7)]);
+    }
+
+    #[test]
+    fn a_group_that_has_read_nothing_is_not_moved_forward() {
+        use Translated::{Exact, NoMapping, NotYetCopied};
+        for (translated, committed, expected) in [
+            (Exact(26), Some(2), Exact(2)),
+            (NotYetCopied(26), Some(2), Exact(2)),
+            (Exact(26), Some(30), Exact(26)),
+            (Exact(26), Some(-1), Exact(26)),
+            (Exact(26), None, Exact(26)),
+            (NoMapping, Some(2), NoMapping),
+        ] {
+            assert_eq!(translated.unless_ahead_of(committed), expected, "{translated:?} and {committed:?}");
+        }
     }
 }

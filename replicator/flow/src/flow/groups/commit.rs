@@ -27,13 +27,25 @@ impl GroupTask {
     ) -> Result<Outcomes, SyncError> {
         let mut targets = self.target_groups(groups, listed).await?;
         let active = ActiveAtTarget::of(&self.context.flow, &self.context.status);
+        let opposite = self.context.flow.reversed().id();
+        let is_two_way =
+            self.context.status.active_flows().iter().any(|other| !other.paused && other.id() == opposite);
         let outcome = |group: &TranslatedGroup| {
             let nothing = TargetGroup::Idle { committed: BTreeMap::new() };
             let target = targets.remove(&group.id).unwrap_or(nothing);
+            let committed =
+                if let TargetGroup::Idle { committed } = &target { Some(committed) } else { None };
             let wanted =
                 group.topics.iter().filter(|(remote, _)| !active.has(remote)).map(|(remote, topic)| {
-                    let places = topic.partitions.iter();
-                    (&**remote, places.map(|(partition, place)| (*partition, place.translated)))
+                    let committed =
+                        committed.and_then(|committed| committed.get(&**remote)).filter(|_| is_two_way);
+                    let places = topic.partitions.iter().map(move |(partition, place)| {
+                        let committed = committed
+                            .and_then(|committed| committed.get(partition))
+                            .filter(|_| place.source_offset == 0);
+                        (*partition, place.translated.unless_ahead_of(committed.copied()))
+                    });
+                    (&**remote, places)
                 });
             (group.id.clone(), sync_group(wanted, &target))
         };
