@@ -11,8 +11,7 @@ use strait_replicator_core::copy::{
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of,
     has_records_of_replaced_target, padded_ranges,
 };
-use strait_replicator_core::state_record::Key;
-use strait_replicator_core::state_record::State;
+use strait_replicator_core::state_record::{Key, State, Value};
 use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_schemas::SchemaLeftovers;
@@ -235,6 +234,36 @@ impl Provenance {
         });
         let (route, source) = (self.producers.route(), &self.source_view.state);
         Ok(is_target_active || has_records_of_replaced_target(route, &flow.target, source, topic))
+    }
+
+    /// The topics of the source that a move is refilling from a third cluster. `None` stands for one whose name is not stored yet.
+    pub(super) async fn refilled_topics(&mut self) -> Result<BTreeSet<Option<String>>, StateError> {
+        let (route, source) = (self.producers.route(), &self.source_view.state);
+        let writers = source.iter().filter_map(|(key, _)| match key {
+            Key::Position { flow, source_cluster_id, .. }
+                if *source_cluster_id != route.target_cluster_id =>
+            {
+                Some(flow.as_str())
+            }
+            _ => None,
+        });
+        let mut ways_back = BTreeSet::from_iter(writers);
+        ways_back.retain(|flow| notes::is_running_way_back(source, flow));
+        if ways_back.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        // A transactional flow commits its positions together with its records.
+        let mut view = StateView::of_positions();
+        self.source_state.catch_up(&mut view, Isolation::Committed).await?;
+        let refilled = view.state.iter().filter_map(|record| match record {
+            (Key::Position { flow, .. }, Value::Position(position))
+                if position.source_offset < position.refill().end && ways_back.contains(flow.as_str()) =>
+            {
+                Some(position.remote_topic().map(str::to_owned))
+            }
+            _ => None,
+        });
+        Ok(refilled.collect())
     }
 
     /// Where clients work, as the source's state topic was last read.

@@ -125,11 +125,12 @@ impl Planner {
         fresh: &mut BTreeMap<TopicPartition, Fresh>,
     ) -> Result<BTreeMap<TopicPartition, Resumed>, PlanError> {
         let mut found = BTreeMap::new();
-        let filled = self.filled_partitions(fresh).await?;
+        let mut filled = self.filled_partitions(fresh).await?;
         if filled.is_empty() {
             return Ok(found);
         }
         let beside = self.context.provenance.lock().await.writers_beside().await?;
+        self.hold_refilled(&mut filled, fresh).await?;
         let mut view = StateView::without_positions();
         self.context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
         let names = filled.iter().map(|(name, _)| name.clone()).collect();
@@ -263,6 +264,24 @@ impl Planner {
             fresh.remove(&name);
         }
         Ok(filled)
+    }
+
+    /// A source that is being refilled has yet to get records that the target already has, so a comparison would find too short a copy.
+    async fn hold_refilled(
+        &mut self,
+        filled: &mut Vec<(TopicPartition, (i64, i64))>,
+        fresh: &mut BTreeMap<TopicPartition, Fresh>,
+    ) -> Result<(), PlanError> {
+        let topics = self.context.provenance.lock().await.refilled_topics().await?;
+        let is_refilled = |topic: &String| topics.contains(&None) || topics.contains(&Some(topic.clone()));
+        for (name, remote) in filled.extract_if(.., |(name, _)| is_refilled(&name.topic)) {
+            let detail =
+                "the source is being refilled, and Strait compares this partition with its copy afterwards"
+                    .to_owned();
+            fresh.remove(&name);
+            self.hold(name, Held { state: PartitionState::Unreachable { detail }, remote, unsettled: None });
+        }
+        Ok(())
     }
 
     /// Partitions that wait for the source's next record are not compared again before it is there.
