@@ -13,7 +13,8 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, warn};
 
 use super::acls::MadeAcls;
-use super::copy::Coordinator;
+use super::copy::{Coordinator, Fencing};
+use super::hanging_transactions;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, publish_producer_id};
 use crate::configuration::Flow;
@@ -45,7 +46,7 @@ pub(super) async fn load(
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
 ) -> Result<Loaded, StateError> {
-    let (Restored { producers, mut positions, losses }, view, unfenced) =
+    let (Restored { producers, mut positions, losses }, view, fencings) =
         start_up(state, flow, (shard, generation), ends).await?;
     for (name, position) in &positions {
         say_unreadable_map(&flow.id(), name, &position.map);
@@ -55,6 +56,17 @@ pub(super) async fn load(
     let (acls, principals) = made_of(&view.state, shard, ends);
     let recorded = remote_topics_of(&view.state, &flow.id(), ends);
     name_remote_topics(&mut positions, &recorded, &ends.source_cluster_id);
+    let (mut fenced, mut unfenced) = (Vec::new(), Vec::new());
+    for fencing in fencings {
+        match fencing {
+            Fencing::Done(coordinator, identity) => fenced.push((*coordinator, identity)),
+            Fencing::Blocked => {}
+            Fencing::Failed(id) => unfenced.push(id),
+        }
+    }
+    if let Err(error) = hanging_transactions::abort(&ends.target, &fenced, &positions).await {
+        warn!(flow = %flow.id(), error, "failed to look for transactions whose markers the target has lost; their records could be written twice");
+    }
     let remote_topics = if shard.is_first() { recorded } else { BTreeMap::new() };
     Ok(Loaded {
         producers,
@@ -70,15 +82,15 @@ pub(super) async fn load(
     })
 }
 
-/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic, and the transactional ids that
-/// remain to be fenced.
+/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic, and what has become of
+/// the transactional ids of earlier owners.
 async fn start_up(
     state: &StateTopic,
     flow: &Flow,
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
-) -> Result<(Restored, StateView, Vec<TransactionalId>), StateError> {
-    let (route, mut view, mut unfenced) = (ends.route(flow), StateView::default(), Vec::new());
+) -> Result<(Restored, StateView, Vec<Fencing>), StateError> {
+    let (route, mut view, mut fencings) = (ends.route(flow), StateView::default(), Vec::new());
     let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.copy_delivery());
     loop {
         let step = start.next_step(&view.state);
@@ -96,14 +108,14 @@ async fn start_up(
             }
             StartStep::EndTransactions(ids) => {
                 let fence = |id| Coordinator::new(&ends.target, state, &route, id).try_to_fence();
-                unfenced = join_all(ids.into_iter().map(fence)).await.into_iter().flatten().collect();
+                fencings = join_all(ids.into_iter().map(fence)).await;
             }
             StartStep::PublishProducerId => {
                 let view = (&mut view, Isolation::Committed);
                 publish_producer_id(&route, &route.source_cluster_id, &ends.target, state, view).await?;
             }
             StartStep::Write(records) => state.write(records).await?,
-            StartStep::Done(restored) => return Ok((*restored, view, unfenced)),
+            StartStep::Done(restored) => return Ok((*restored, view, fencings)),
         }
     }
 }

@@ -126,8 +126,8 @@ use partition::CopiedPartition;
 use produce::TargetSide;
 pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
-pub(super) use transaction::coordinator::Coordinator;
 pub use transaction::coordinator::offers_transactions;
+pub(super) use transaction::coordinator::{Coordinator, Fencing};
 
 use open_transactions::OpenTransaction;
 use status::{Shown, Totals};

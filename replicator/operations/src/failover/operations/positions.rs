@@ -11,7 +11,7 @@ use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Delivery, Flow};
 use strait_replicator_flow::flow::reopened_record;
 use strait_wire::ids::Uuid;
 
@@ -97,6 +97,11 @@ async fn choose(
         true => Offsets::new(),
         false => starts_at(&leg.source, &leg.flow.source, &kept).await?,
     };
+    // A refill also brings the records of a transaction that has lost its marker, which the flow aborts if it lies behind the position.
+    let stable_ends = match starting.refill().is_some() && leg.flow.delivery == Delivery::Transactions {
+        true => opposite.ends(&opposite.topics().await?, IsolationLevel::ReadCommitted).await?,
+        false => Offsets::new(),
+    };
     let is_new_cluster = opposite.stored_topics().await?.is_empty();
     let recreated = recreated_partitions(opposite).await?;
     let mut of_flow = PartitionFacts::default();
@@ -163,10 +168,11 @@ async fn choose(
             copied_twice.insert(place.clone(), offsets.end - offsets.start);
         }
         let map = stored.filter(|_| facts.keeps_map(start)).map(|earlier| earlier.map.clone());
+        let home_end = stable_ends.get(place).filter(|_| start.refills).copied().unwrap_or(facts.home_end);
         let position = StoredPosition {
             sequences: if facts.aligns() { equal_offsets() } else { Vec::new() },
             map: map.unwrap_or_default(),
-            ..position_at(topic.id, start.remote_offset, facts.home_end)
+            ..position_at(topic.id, start.remote_offset, home_end)
         }
         .replacing(stored)
         .refilling(refill);

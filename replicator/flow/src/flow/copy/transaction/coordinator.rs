@@ -10,7 +10,7 @@ use strait_wire::message::end_txn::EndTxnRequest;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::state_topic::{StateError, StateTopic};
+use crate::state_topic::{STATE_PARTITION, StateError, StateTopic};
 
 /// After this time the coordinator aborts a transaction of a process that is gone; until then readers of committed
 /// records wait behind it.
@@ -56,6 +56,15 @@ pub fn offers_transactions(connection: &Connection) -> bool {
         && connection.version_of::<EndTxnRequest>().is_ok()
 }
 
+/// What has become of an earlier instance's transactional id at a start.
+pub(in crate::flow) enum Fencing {
+    /// Its transaction has ended.
+    Done(Box<Coordinator>, Identity),
+    Blocked,
+    /// It remains to be fenced.
+    Failed(TransactionalId),
+}
+
 /// The coordinator of one transactional id, with the state topic in which its producer ids are published.
 pub(in crate::flow) struct Coordinator {
     pub(super) id: TransactionalId,
@@ -95,14 +104,31 @@ impl Coordinator {
         }
     }
 
-    /// Like [`Self::fence`], for a start. Returns the id if it remains to be fenced.
-    pub(in crate::flow) async fn try_to_fence(self) -> Option<TransactionalId> {
-        let error = self.fence().await.err()?;
-        warn!(
-            transactional_id = self.client.transactional_id(), %error,
-            "failed to end the transaction of the flow's previous owner; records that need no transaction are copied meanwhile"
-        );
-        Some(self.id)
+    /// Like [`Self::fence`], for a start.
+    pub(in crate::flow) async fn try_to_fence(self) -> Fencing {
+        match self.initialize().await {
+            Ok(identity) => Fencing::Done(Box::new(self), identity),
+            Err(TransactionError::Blocked(_)) => Fencing::Blocked,
+            Err(error) => {
+                warn!(
+                    transactional_id = self.client.transactional_id(), %error,
+                    "failed to end the transaction of the flow's previous owner; records that need no transaction are copied meanwhile"
+                );
+                Fencing::Failed(self.id)
+            }
+        }
+    }
+
+    /// Writes an abort marker to these partitions and to the state topic. `identity` must be the newest one, and have no open transaction.
+    pub(in crate::flow) async fn abort_in(
+        &self,
+        identity: Identity,
+        mut partitions: Vec<(String, i32)>,
+    ) -> Result<(), TransactionError> {
+        partitions.push((self.state.name().to_owned(), STATE_PARTITION));
+        self.unless_blocked(self.client.add_partitions(super::producer(identity), &partitions)).await?;
+        // Unlike the request that ends a transaction, this returns only when the markers are written.
+        self.initialize().await.map(drop)
     }
 
     /// Gives a request up if the coordinator keeps refusing it because the previous transaction cannot end.
