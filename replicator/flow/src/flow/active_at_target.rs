@@ -12,6 +12,8 @@ use crate::status::DaemonStatus;
 /// The flows along which clients have moved to the target.
 pub(super) struct ActiveAtTarget {
     has_own_clients: bool,
+    /// Clients have left the source along any flow.
+    has_source_moved: bool,
     others: ThirdFlows,
 }
 
@@ -19,7 +21,8 @@ impl ActiveAtTarget {
     pub(super) fn of(flow: &Flow, status: &DaemonStatus) -> Self {
         let moved = status.failed_over_flows();
         let has_own_clients = moved.iter().any(|one| one.id() == flow.id());
-        Self { has_own_clients, others: ThirdFlows::among(flow, moved.into_iter()) }
+        let has_source_moved = moved.iter().any(|one| one.source == flow.source);
+        Self { has_own_clients, has_source_moved, others: ThirdFlows::among(flow, moved.into_iter()) }
     }
 
     /// Whether clients have moved to this remote topic along another flow.
@@ -30,6 +33,7 @@ impl ActiveAtTarget {
     /// Whether the target decides about one of its ACLs. A source whose clients have not moved still decides about those that were
     /// created there.
     pub(super) fn decides_about(&self, acl: &TopicAcl, is_from_source: bool) -> bool {
-        self.has_own_clients || !is_from_source && acl.topics.prefix().is_none() && self.has(&acl.topics.name)
+        let is_outdated = !is_from_source || self.has_source_moved;
+        self.has_own_clients || is_outdated && acl.topics.prefix().is_none() && self.has(&acl.topics.name)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{AclChanges, ClusterAcls, Reconciliation};
 use strait_failover::report::Findings;
@@ -54,6 +55,20 @@ fn parsed(acls: Vec<StoredAcl>) -> BTreeSet<TopicAcl> {
 fn at_arrival(control: &Control, alias: &str, flow: &Flow) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
     let read = control.document_at(alias, &flow.pair_id(), AT_ARRIVAL);
     Ok(read.transpose()?.flatten().map(parsed))
+}
+
+/// The same for the source of a flow, to which clients may have come from a third cluster instead.
+fn at_last_arrival(context: &FailoverContext, flow: &Flow) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
+    if let Some(acls) = at_arrival(&context.control, &flow.source, flow)? {
+        return Ok(Some(acls));
+    }
+    let applied = context.control.applied_flows();
+    let arrivals = applied.flows.iter().filter(|other| other.target == flow.source).filter_map(|other| {
+        let record = context.active_record(other).ok()??;
+        record.has_all_at(&flow.source).then_some((record.since_ms, other))
+    });
+    let last = arrivals.max_by_key(|(since_ms, _)| *since_ms);
+    last.map_or(Ok(None), |(_, other)| at_arrival(&context.control, &flow.source, other))
 }
 
 /// Stores the ACLs with which a side is opened. If some topics are there already, their earlier ACLs stay on record.
@@ -129,7 +144,7 @@ pub(super) async fn note_departure(
              over; compare the ACLs of {source} and {target} yourself"
         ));
     }
-    let found = read_changes(control, &leg).await?;
+    let found = read_changes(&steps.context, &leg).await?;
     steps.store(CHANGES, &StoredChanges { operation: steps.asked.id.clone(), ..found }).await
 }
 
@@ -144,12 +159,12 @@ async fn has_lost_arrival(steps: &Steps, Leg { flow, source, .. }: &Leg) -> Resu
 
 /// If a user has configured both flows, each cluster has applications of its own.
 fn follows_changes(control: &Control, flow: &Flow) -> bool {
-    flow.sync_topic_acls && control.has_derived_flow(flow)
+    flow.sync_topic_acls && (control.has_derived_flow(flow) || control.flow(&flow.reversed().id()).is_none())
 }
 
 /// What has changed at the source of a flow since clients arrived there.
-async fn read_changes(control: &Control, leg: &Leg) -> Result<StoredChanges, NotDone> {
-    let Some(arrival) = at_arrival(control, &leg.flow.source, &leg.flow)? else {
+async fn read_changes(context: &FailoverContext, leg: &Leg) -> Result<StoredChanges, NotDone> {
+    let Some(arrival) = at_last_arrival(context, &leg.flow)? else {
         return Ok(StoredChanges::default());
     };
     let Some(now) = read_acls(&leg.source, &leg.flow.source).await? else {
@@ -161,7 +176,7 @@ async fn read_changes(control: &Control, leg: &Leg) -> Result<StoredChanges, Not
     let names =
         leg.topics().await?.into_iter().map(|topic| (topic.clone(), leg.remote_topic(&topic))).collect();
     let mut found = AclChanges::between(&arrival, &now.of_topics, &names);
-    if !control.is_derived(&leg.flow.id()) {
+    if !context.control.is_derived(&leg.flow.id()) {
         // On the way out, the ACL sync and the operation's own grants add what is missing.
         found.added.clear();
     }
@@ -209,15 +224,13 @@ pub(super) async fn keep_stored(operations: &FailoverOperations) {
 async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Result<(), NotDone> {
     let (context, control, id) = (&operations.context, &operations.context.control, flow.id());
     let record = context.active_record(flow);
-    let is_active = !operations.runs(flow)
-        && record
-            .iter()
-            .flatten()
-            .any(|record| record.writes_at() == Some(&flow.source) || record.is_split());
+    let has_clients = |record: &ActiveRecord| record.writes_at() == Some(&flow.source) || record.is_split();
+    let is_active =
+        !operations.runs(flow) && record.as_ref().is_ok_and(|record| record.as_ref().is_none_or(has_clients));
     // The daemon that runs the flow does it, with the flow's connections.
     let Some(handle) = context.synced_here(&id).filter(|_| is_active) else { return Ok(()) };
     let found =
-        read_changes(control, &Leg::new(context, flow.clone(), handle.source, handle.target)?).await?;
+        read_changes(context, &Leg::new(context, flow.clone(), handle.source, handle.target)?).await?;
     if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {
         return Ok(());
     }
