@@ -283,6 +283,8 @@ pub(crate) struct Facts {
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
+    /// The clusters that have returned empty, with either id.
+    pub(crate) wiped: BTreeSet<Site>,
     /// The clusters that may store the record of a move, because they have run beside a daemon since clients first moved.
     pub(crate) aware_of_moves: BTreeSet<Site>,
     /// The same at the time of each cluster's last snapshot.
@@ -361,6 +363,7 @@ impl Facts {
             unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
+            wiped: BTreeSet::new(),
             aware_of_moves: BTreeSet::new(),
             aware_in_snapshot: BTreeSet::new(),
             aborted_strays: BTreeSet::new(),

@@ -9,6 +9,7 @@ use strum::VariantArray;
 
 use super::applications::allow_transactions;
 use super::clients::OLD;
+use super::logs::stores_move;
 use super::observer::read_cluster;
 use super::stage::Stage;
 use crate::check::{Circumstance, Facts, LogId};
@@ -50,6 +51,7 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
         Fault::Stop(process, signal) => {
             stage.facts().has_restarted_broker |= matches!(process, Process::Broker(_));
             stage.world.stop(process, signal).await?;
+            forget_unstored_moves(stage).await?;
         }
         Fault::Start(process, disk) => start(stage, process, disk).await?,
         Fault::Cut { site, daemon } => lines.cut(site, daemon),
@@ -76,6 +78,7 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
     stage.facts().rebuilt.extend((disk == Disk::Rebuilt).then_some(site));
+    stage.facts().wiped.extend(matches!(disk, Disk::Empty | Disk::Rebuilt).then_some(site));
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
         {
             let facts = &mut *stage.facts();
@@ -91,6 +94,24 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
         stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |flow| flow.target == site);
     }
     allow_transactions(stage, site).await
+}
+
+/// The last daemon may have died before it had stored the moves at the wiped clusters again.
+async fn forget_unstored_moves(stage: &Stage) -> Result<()> {
+    let aware = stage.facts().aware_of_moves.clone();
+    if aware.is_empty() || stage.world.has_living_daemon() || !aware.is_subset(&stage.facts().wiped) {
+        return Ok(());
+    }
+    for site in aware {
+        let Some(admin) = stage.world.admin(site) else { return Ok(()) };
+        if stores_move(admin).await? {
+            return Ok(());
+        }
+    }
+    let facts = &mut *stage.facts();
+    facts.aware_of_moves.clear();
+    facts.forget_moves();
+    Ok(())
 }
 
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {

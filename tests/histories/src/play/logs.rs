@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, TopicPartition};
 use strait_wire::batch::{self, ClosedBatch, Compression, ControlKind, DecompressionLimit};
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
 use super::clients::record_id;
 use crate::check::{Entry, Log, LogId};
@@ -20,6 +20,7 @@ const FETCH_BYTES: i32 = 8 << 20;
 const MOST_RECORDS: usize = 200_000;
 /// Topics may be created, deleted and cleaned during a read.
 const ATTEMPTS: u32 = 100;
+const STATE_TOPIC: &str = "__strait_state";
 
 pub(super) async fn read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
     let mut attempt = 1;
@@ -48,27 +49,48 @@ async fn try_read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Lo
     Ok(logs)
 }
 
+/// Whether a cluster that has just been wiped has got the record of the active side again. Its state topic fits into one fetch.
+pub(crate) async fn stores_move(admin: &Cluster) -> Result<bool> {
+    const KEY: &[u8] = b"document/active";
+    if !admin.refresh(None).await?.topics.contains_key(STATE_TOPIC) {
+        return Ok(false);
+    }
+    for entry in
+        batch::closed_batches(fetch(admin, STATE_TOPIC, 0, 0).await?.records.unwrap_or_default().into_bytes())
+    {
+        let batch::Entry::Closed(batch) = entry? else { continue };
+        let records = batch::open(&batch, DecompressionLimit(1 << 30))?;
+        if records
+            .iter()
+            .filter_map(|record| record.key.as_ref())
+            .any(|key| key.windows(KEY.len()).any(|part| part == KEY))
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+async fn fetch(admin: &Cluster, topic: &str, partition: i32, fetch_offset: i64) -> Result<PartitionData> {
+    let partitions = vec![FetchPartition {
+        partition,
+        fetch_offset,
+        partition_max_bytes: FETCH_BYTES,
+        ..Default::default()
+    }];
+    let topics = vec![FetchTopic { topic: topic.to_owned(), partitions, ..Default::default() }];
+    let request = FetchRequest { max_bytes: FETCH_BYTES, topics, ..Default::default() };
+    let response = admin.controller().await?.call_at(&request, FETCH_VERSION).await?;
+    let data =
+        response.responses.into_iter().flat_map(|topic| topic.partitions).next().context("no partition")?;
+    ensure!(data.error_code == 0, "{topic}-{partition}: {}", ErrorCode(data.error_code).name());
+    Ok(data)
+}
+
 async fn read_log(admin: &Cluster, id: &LogId, start: i64) -> Result<Log> {
-    let (connection, mut reading, mut next, mut end) =
-        (admin.controller().await?, Reading::default(), start, None);
+    let (mut reading, mut next, mut end) = (Reading::default(), start, None);
     while end.is_none_or(|end| next < end) && reading.log.entries.len() < MOST_RECORDS {
-        let partition = FetchPartition {
-            partition: id.partition,
-            fetch_offset: next,
-            partition_max_bytes: FETCH_BYTES,
-            ..Default::default()
-        };
-        let topics =
-            vec![FetchTopic { topic: id.name.clone(), partitions: vec![partition], ..Default::default() }];
-        let request = FetchRequest { max_bytes: FETCH_BYTES, topics, ..Default::default() };
-        let response = connection.call_at(&request, FETCH_VERSION).await?;
-        let data = response
-            .responses
-            .into_iter()
-            .flat_map(|topic| topic.partitions)
-            .next()
-            .context("no partition")?;
-        ensure!(data.error_code == 0, "{id}: {}", ErrorCode(data.error_code).name());
+        let data = fetch(admin, &id.name, id.partition, next).await?;
         end.get_or_insert(data.high_watermark);
         let before = next;
         for entry in batch::closed_batches(data.records.unwrap_or_default().into_bytes()) {
