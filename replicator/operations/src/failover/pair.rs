@@ -121,12 +121,27 @@ impl FailoverContext {
         if stored == StoredRecord::Unread {
             return Ok(());
         }
-        self.control.spread_role(alias, flow).await?;
-        self.control.spread_role(alias, &flow.reversed()).await?;
-        match stored {
-            StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
-            _ => self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await,
+        if !matches!(stored, StoredRecord::Present(stored) if stored.generation >= record.generation) {
+            self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await?;
         }
+        self.control.spread_role(alias, flow).await?;
+        self.control.spread_role(alias, &flow.reversed()).await
+    }
+
+    /// Carries a flow's role to one of its clusters. The record comes first if that cluster has lost it, because a role alone would keep
+    /// the flow from copying without saying where clients work.
+    pub(super) async fn spread_role(&self, alias: &str, flow: &Flow) -> Result<(), ControlError> {
+        let lost = || {
+            let is_absent = self.stored_record(flow, alias) == StoredRecord::Absent;
+            self.active_record(flow).ok()?.filter(|record| is_absent && record.since_ms > 0)
+        };
+        if lost().is_some() {
+            self.control.read_documents_at(alias, &flow.id()).await?;
+        }
+        if let Some(record) = lost() {
+            self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, &record).await?;
+        }
+        self.control.spread_role(alias, flow).await
     }
 
     /// The switch point of a flow. A damaged one is logged as an error.

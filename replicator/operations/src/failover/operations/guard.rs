@@ -67,7 +67,7 @@ impl FailoverOperations {
 
     async fn spread_role(&self, flow: &Flow) -> Result<(), NotDone> {
         for alias in [&flow.source, &flow.target].into_iter().filter(|alias| !self.context.is_away(alias)) {
-            let spread = timeout(ATTEMPT_LIMIT, self.context.control.spread_role(alias, flow)).await;
+            let spread = timeout(ATTEMPT_LIMIT, self.context.spread_role(alias, flow)).await;
             spread.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
         }
         Ok(())
