@@ -8,6 +8,7 @@ use strait_failover::outdated_values::{OutdatedUnsent, OutdatedValues};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
+use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 
@@ -80,8 +81,12 @@ async fn examine(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result
         && steps.asked.options.unsent == Unsent::Replay
         && has_compacted(leg, unsent).await?;
     let (context, opposite) = (&steps.context, leg.flow.reversed().id());
-    records.is_among_anonymous_copies = context.control.has_derived_flow(&leg.flow)
-        && context.applied_flow(&opposite).is_some_and(|opposite| !opposite.has_producer_id());
+    // Behind such copies, a flow resumes at the switch point. It would pass the records that it has not replayed by then.
+    records.is_among_anonymous_copies =
+        context.applied_flow(&opposite).is_some_and(|opposite| !opposite.has_producer_id())
+            && (context.control.has_derived_flow(&leg.flow)
+                || !leg.flow.has_producer_id()
+                    && steps.reverse_for(&steps.flow()?).await?.way_back == WayBack::Inverse);
     records.can_copy_during_move = steps.asked.kind == OperationKind::Failback && leg.flow.has_producer_id();
     Ok(records)
 }
