@@ -236,8 +236,8 @@ impl Provenance {
         Ok(is_target_active || has_records_of_replaced_target(route, &flow.target, source, topic))
     }
 
-    /// The topics of the source that a move is refilling from a third cluster. `None` stands for one whose name is not stored yet.
-    pub(super) async fn refilled_topics(&mut self) -> Result<BTreeSet<Option<String>>, StateError> {
+    /// The topics of the source that a move is refilling from a third cluster.
+    pub(super) async fn refilled_topics(&mut self) -> Result<BTreeSet<String>, StateError> {
         let (route, source) = (self.producers.route(), &self.source_view.state);
         let writers = source.iter().filter_map(|(key, _)| match key {
             Key::Position { flow, source_cluster_id, .. }
@@ -247,8 +247,12 @@ impl Provenance {
             }
             _ => None,
         });
-        let mut ways_back = BTreeSet::from_iter(writers);
-        ways_back.retain(|flow| notes::is_running_way_back(source, flow));
+        // A position that a move has stored does not name its remote topic yet.
+        let ways_back = BTreeMap::from_iter(BTreeSet::from_iter(writers).into_iter().filter_map(|id| {
+            let derived = notes::role(source, id).filter(|role| !role.is_held)?.derived?;
+            let flow = Flow::new(derived.source, derived.target).with_settings(derived.settings).ok()?;
+            Some((id, (flow.policy().ok()?, flow)))
+        }));
         if ways_back.is_empty() {
             return Ok(BTreeSet::new());
         }
@@ -256,10 +260,11 @@ impl Provenance {
         let mut view = StateView::of_positions();
         self.source_state.catch_up(&mut view, Isolation::Committed).await?;
         let refilled = view.state.iter().filter_map(|record| match record {
-            (Key::Position { flow, .. }, Value::Position(position))
-                if position.source_offset < position.refill().end && ways_back.contains(flow.as_str()) =>
+            (Key::Position { flow, topic, .. }, Value::Position(position))
+                if position.source_offset < position.refill().end =>
             {
-                Some(position.remote_topic().map(str::to_owned))
+                let (policy, flow) = ways_back.get(flow.as_str())?;
+                Some(policy.remote_topic(flow.name_of_source(), topic))
             }
             _ => None,
         });

@@ -273,8 +273,7 @@ impl Planner {
         fresh: &mut BTreeMap<TopicPartition, Fresh>,
     ) -> Result<(), PlanError> {
         let topics = self.context.provenance.lock().await.refilled_topics().await?;
-        let is_refilled = |topic: &String| topics.contains(&None) || topics.contains(&Some(topic.clone()));
-        for (name, remote) in filled.extract_if(.., |(name, _)| is_refilled(&name.topic)) {
+        for (name, remote) in filled.extract_if(.., |(name, _)| topics.contains(&name.topic)) {
             let detail =
                 "the source is being refilled, and Strait compares this partition with its copy afterwards"
                     .to_owned();
