@@ -1,12 +1,12 @@
-//! Aborts a flow's own transactions whose markers the target has lost.
+//! Ends a flow's own transactions whose markers the target has lost.
 //!
-//! The coordinator has ended such a transaction, so fencing does not reach it. If its position was lost too, the flow copies its records
-//! again, and the next commit would make both copies visible.
+//! The coordinator has ended such a transaction, so fencing does not reach it, and the partition's next marker would decide about it. A
+//! commit would show records twice that the flow has copied again, and an abort would hide records that its position has passed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use strait_client::{ClientError, Cluster, IsolationLevel, ListOffsetsAt};
+use strait_client::{ClientError, Cluster, IsolationLevel, ListOffsetsAt, TransactionResult};
 use strait_replicator_core::copy::{Identity, Position};
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
@@ -18,8 +18,17 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 type Place = (String, i32);
 
-/// Aborts the transactions of the `fenced` identities that are still open behind a position. The next commit completes those before it.
-pub(super) async fn abort(
+/// The open transactions of the remote partitions.
+#[derive(Default)]
+struct Open {
+    /// Each with its producer id, and with the result that agrees with the stored position.
+    transactions: Vec<(Place, i64, TransactionResult)>,
+    /// The partitions that did not answer.
+    unknown: Vec<Place>,
+}
+
+/// Ends the transactions of the `fenced` identities that are still open.
+pub(super) async fn end(
     target: &Cluster,
     fenced: &[(Coordinator, Identity)],
     positions: &BTreeMap<TopicPartition, Position>,
@@ -27,30 +36,37 @@ pub(super) async fn abort(
     if fenced.is_empty() {
         return Ok(());
     }
-    let open = open_behind(target, positions).await.map_err(|error| error.to_string())?;
+    let open = find(target, positions).await.map_err(|error| error.to_string())?;
     for (coordinator, identity) in fenced {
-        let own = open.iter().filter(|(_, producer_id)| *producer_id == identity.producer_id);
-        let places = Vec::from_iter(own.map(|(place, _)| place.clone()));
-        if let Some((topic, partition)) = places.first() {
+        let mut identity = *identity;
+        for result in [TransactionResult::Commit, TransactionResult::Abort] {
+            let own = open.transactions.iter().filter(|one| (one.1, one.2) == (identity.producer_id, result));
+            let places = Vec::from_iter(own.map(|(place, ..)| place.clone()));
+            let Some((topic, partition)) = places.first() else { continue };
             warn!(
                 topic,
                 partition,
                 count = places.len(),
-                "the target has lost the marker of a transaction, so Strait aborts that transaction and copies its records again"
+                ?result,
+                "the target has lost the marker of one of Strait's transactions, so Strait writes it again"
             );
-            coordinator.abort_in(*identity, places).await.map_err(|error| error.to_string())?;
+            identity = coordinator
+                .write_markers(identity, &places, result)
+                .await
+                .map_err(|error| error.to_string())?;
         }
     }
-    Ok(())
+    match open.unknown.first() {
+        Some((topic, partition)) => {
+            Err(format!("{} partitions did not answer, such as {topic}-{partition}", open.unknown.len()))
+        }
+        None => Ok(()),
+    }
 }
 
-/// The remote partitions in which a transaction begins at the position or behind it, each with its producer id.
-async fn open_behind(
-    target: &Cluster,
-    positions: &BTreeMap<TopicPartition, Position>,
-) -> Result<Vec<(Place, i64)>, ClientError> {
+async fn find(target: &Cluster, positions: &BTreeMap<TopicPartition, Position>) -> Result<Open, ClientError> {
     let metadata = target.refresh(None).await?;
-    let mut copied_until = BTreeMap::from_iter(positions.iter().filter_map(|(name, position)| {
+    let copied_until = BTreeMap::from_iter(positions.iter().filter_map(|(name, position)| {
         let remote = metadata.topics.get(position.remote_topic.as_deref()?)?;
         remote
             .partitions
@@ -66,19 +82,27 @@ async fn open_behind(
     };
     let (stable, ends) =
         tokio::try_join!(list(IsolationLevel::ReadCommitted), list(IsolationLevel::ReadUncommitted))?;
-    copied_until.retain(|place, _| stable.get(place).is_some_and(|stable| ends.get(place) > Some(stable)));
-    if copied_until.is_empty() {
-        return Ok(Vec::new());
+    let (mut open, mut blocked) = (Open::default(), Vec::new());
+    for place in places {
+        match stable.get(&place).zip(ends.get(&place)) {
+            Some((stable, end)) if stable < end => blocked.push(place),
+            Some(_) => {}
+            None => open.unknown.push(place),
+        }
     }
-    let mut open = Vec::new();
-    for (place, producers) in target.describe_producers(&Vec::from_iter(copied_until.keys().cloned())).await?
-    {
-        let behind = producers.into_iter().flatten().filter(|one| {
-            one.transaction_start_offset
-                .zip(copied_until.get(&place))
-                .is_some_and(|(start, until)| start >= *until)
-        });
-        open.extend(behind.map(|one| (place.clone(), one.producer_id)));
+    if blocked.is_empty() {
+        return Ok(open);
+    }
+    for (place, producers) in target.describe_producers(&blocked).await? {
+        let (Ok(producers), Some(&until)) = (producers, copied_until.get(&place)) else {
+            open.unknown.push(place);
+            continue;
+        };
+        open.transactions.extend(producers.iter().filter_map(|one| {
+            let is_passed = one.transaction_start_offset? < until;
+            let result = if is_passed { TransactionResult::Commit } else { TransactionResult::Abort };
+            Some((place.clone(), one.producer_id, result))
+        }));
     }
     Ok(open)
 }

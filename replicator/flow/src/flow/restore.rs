@@ -64,8 +64,8 @@ pub(super) async fn load(
             Fencing::Failed(id) => unfenced.push(id),
         }
     }
-    if let Err(error) = hanging_transactions::abort(&ends.target, &fenced, &positions).await {
-        warn!(flow = %flow.id(), error, "failed to look for transactions whose markers the target has lost; their records could be written twice");
+    if let Err(error) = hanging_transactions::end(&ends.target, &fenced, &positions).await {
+        warn!(flow = %flow.id(), error, "failed to check whether the target has lost transaction markers; if it has lost records, run `strait flow restart` when it answers again");
     }
     let remote_topics = if shard.is_first() { recorded } else { BTreeMap::new() };
     Ok(Loaded {

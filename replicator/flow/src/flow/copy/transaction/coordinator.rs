@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use strait_client::{ClientError, Cluster, Connection, ProducerIdentity, TransactionCoordinator};
+use strait_client::{
+    ClientError, Cluster, Connection, ProducerIdentity, TransactionCoordinator, TransactionResult,
+};
 use strait_replicator_core::copy::{Identity, Route, TransactionalId};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::add_partitions_to_txn::AddPartitionsToTxnRequest;
@@ -10,7 +12,7 @@ use strait_wire::message::end_txn::EndTxnRequest;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::state_topic::{STATE_PARTITION, StateError, StateTopic};
+use crate::state_topic::{StateError, StateTopic};
 
 /// After this time the coordinator aborts a transaction of a process that is gone; until then readers of committed
 /// records wait behind it.
@@ -119,16 +121,18 @@ impl Coordinator {
         }
     }
 
-    /// Writes an abort marker to these partitions and to the state topic. `identity` must be the newest one, and have no open transaction.
-    pub(in crate::flow) async fn abort_in(
+    /// Writes a marker to these partitions, and returns the next identity. `identity` must be the newest one, and have no open transaction.
+    pub(in crate::flow) async fn write_markers(
         &self,
         identity: Identity,
-        mut partitions: Vec<(String, i32)>,
-    ) -> Result<(), TransactionError> {
-        partitions.push((self.state.name().to_owned(), STATE_PARTITION));
-        self.unless_blocked(self.client.add_partitions(super::producer(identity), &partitions)).await?;
+        partitions: &[(String, i32)],
+        result: TransactionResult,
+    ) -> Result<Identity, TransactionError> {
+        let producer = super::producer(identity);
+        self.unless_blocked(self.client.add_partitions(producer, partitions)).await?;
+        self.client.end(producer, result).await?;
         // Unlike the request that ends a transaction, this returns only when the markers are written.
-        self.initialize().await.map(drop)
+        self.initialize().await
     }
 
     /// Gives a request up if the coordinator keeps refusing it because the previous transaction cannot end.
