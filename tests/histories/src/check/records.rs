@@ -168,7 +168,7 @@ fn may_have_copies(facts: &Facts, log: &LogId) -> bool {
 }
 
 /// Whether Strait has said that records of this log's topic may be repeated, at its cluster or on the way there.
-fn is_repeat_announced(facts: &Facts, log: &LogId, origin: Site) -> bool {
+fn is_repeat_announced(facts: &Facts, log: &LogId, origin: &LogId) -> bool {
     let is_of_topic = |other: &LogId| Topic::named(&other.name) == Topic::named(&log.name);
     let has_restarted = facts.named.iter().any(|named| {
         is_of_topic(&named.log)
@@ -187,7 +187,7 @@ fn is_repeat_announced(facts: &Facts, log: &LogId, origin: Site) -> bool {
                     && gap.contains(&format!(" {}-{} (", refilled.name, refilled.partition))
             })
     });
-    has_restarted || is_reported || log.site != origin && facts.may_repeat_at.iter().any(feeds_log)
+    has_restarted || is_reported || log != origin && facts.may_repeat_at.iter().any(feeds_log)
 }
 
 pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
@@ -199,7 +199,7 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> 
             let is_excused = written.may_repeat
                 || may_have_copies(facts, id)
                 || named.contains(record) && id.site != written.log.site;
-            !is_excused && !is_repeat_announced(facts, id, written.log.site)
+            !is_excused && !is_repeat_announced(facts, id, &written.log)
         })
         .collect();
     let first = facts.describe(*repeats.first()?);
@@ -218,7 +218,7 @@ fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -
         }
         if let Some(later) = newest.insert((&written.log, written.stay), record)
             && facts.records[later].offset > written.offset
-            && !is_repeat_announced(facts, id, written.log.site)
+            && !is_repeat_announced(facts, id, &written.log)
         {
             return Some(Failure::new(
                 Symptom::ReorderedRecord,

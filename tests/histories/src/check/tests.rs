@@ -469,3 +469,13 @@ fn only_a_reported_recreation_excuses_a_two_way_cluster_that_lacks_its_own_recor
     facts.named.insert(Named { flow: FLOW.reversed(), log, first_offset: 3, last_offset: -1, reason });
     assert_eq!(symptoms(&facts), []);
 }
+
+#[test]
+fn repeats_on_the_way_are_excused_in_every_log_but_the_original() {
+    for (name, expected) in [("orders", Some(Symptom::DoubledRecord)), ("east.orders", None)] {
+        let mut facts = copied(Topic::Orders, &[0, 1, 1, 2]);
+        facts.may_repeat_at.insert(West);
+        facts.records[1].log = LogId { name: name.to_owned(), ..log_id(West, Topic::Orders) };
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{name}");
+    }
+}
