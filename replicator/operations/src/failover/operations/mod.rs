@@ -97,6 +97,8 @@ mod schemas;
 mod scope;
 // How fast the source grows.
 mod source_growth;
+// The flow that starts after a move.
+mod starting;
 // What the steps work with.
 mod steps;
 // Which cluster has which offsets of the source.

@@ -18,10 +18,10 @@ use strait_wire::ids::Uuid;
 use super::deleted_topics::recreated_partitions;
 use super::lost_offsets;
 use super::outcome::NotDone;
-use super::preparation::Starting;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle;
 use super::settle::compacted_topics;
+use super::starting::Starting;
 use super::steps::Steps;
 use crate::failover::records::first_in;
 

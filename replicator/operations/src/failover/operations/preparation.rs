@@ -1,66 +1,16 @@
 //! Prepares the flow that is to copy from the cluster which has become active. The work is the same in both directions, and
 //! `strait-failover` says which parts a flow needs.
 
-use std::collections::BTreeSet;
-
 use strait_failover::copy_turn::{Preparation, RestingFlow};
-use strait_failover::operation::{Direction, Side, Step};
-use strait_failover::repair::Repair;
+use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
-use strait_failover::switch_point::SwitchPoint;
 use strait_failover::topic_set::TopicSet;
 
 use super::outcome::NotDone;
-use super::progress::Leg;
 use super::resumption::pass_returned;
+use super::starting::Starting;
 use super::steps::Steps;
-use super::waiting::last_finished;
 use super::{deleted_topics, positions, settle};
-
-/// The flow that is about to copy, and what the operation knows about its two clusters.
-pub(super) struct Starting {
-    pub(super) direction: Direction,
-    pub(super) resting: RestingFlow,
-    pub(super) leg: Leg,
-    pub(super) opposite: Leg,
-    /// Where its source was opened for clients.
-    pub(super) opened: SwitchPoint,
-    /// What its target has lost.
-    pub(super) repair: Option<Repair>,
-    /// The topics of its target that were created again while clients worked there.
-    pub(super) replaced: BTreeSet<String>,
-    /// It was already copying these topics when the operation began.
-    pub(super) was_copying: bool,
-}
-
-impl Starting {
-    async fn gather(steps: &Steps, direction: Direction, resting: RestingFlow) -> Result<Self, NotDone> {
-        let (asked, (leg, opposite)) =
-            (&steps.asked, (steps.leg(direction).await?, steps.leg(direction.opposite()).await?));
-        let (opened, repair, replaced, was_copying) = match direction {
-            // Only a failback starts this flow. It has just drained the target, which is therefore intact.
-            Direction::Forward => {
-                let stored = steps.opposite_switch_point()?.filter(|point| point.operation == asked.id);
-                let mut opened = stored.unwrap_or_default();
-                (opened.at_ms, opened.is_unplanned) = (Some(asked.started_at_ms), false);
-                (opened, None, steps.recreated_topics().await?, false)
-            }
-            Direction::Back => {
-                let was_copying = asked.reverse_ran
-                    && asked.kind.leaves() == Side::Target
-                    && last_finished(&steps.context, &steps.id)
-                        .is_some_and(|last| last.planned_steps().contains(&Step::RunReverse));
-                (steps.switch_point()?, steps.pending_repair()?, BTreeSet::new(), was_copying)
-            }
-        };
-        Ok(Self { direction, resting, leg, opposite, opened, repair, replaced, was_copying })
-    }
-
-    /// The repair, if the flow has yet to get the positions from which it refills its target.
-    pub(super) fn refill(&self) -> Option<&Repair> {
-        self.repair.as_ref().filter(|repair| !repair.is_refill_begun)
-    }
-}
 
 /// Prepares the flow of a direction to copy these `topics` of its source. Nobody may write for that flow meanwhile.
 pub(super) async fn prepare(
