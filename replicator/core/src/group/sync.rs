@@ -42,8 +42,8 @@ impl Translated {
         self.into()
     }
 
-    /// The same for a group that has read nothing at the source, if offsets are synced in both directions. The opposite flow commits
-    /// offset 0 for records that the source has lost, so that offset must not move the group past those records at the target.
+    /// Keeps a group where the target has it, if it has read nothing at the source and offsets are synced in both directions. The opposite
+    /// flow commits offset 0 for records that the source has lost, which must not move the group past those records at the target.
     pub fn unless_ahead_of(self, committed: Option<i64>) -> Self {
         match (self, committed) {
             (Self::Exact(offset) | Self::NotYetCopied(offset), Some(committed))
