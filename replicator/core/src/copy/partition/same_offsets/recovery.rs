@@ -32,6 +32,11 @@ impl SameOffsets {
         self.remote = RemoteLog { start: extent.log_start, end: tail.log_end };
         self.padding.start_over();
         if copied.position.alignment.is_none() {
+            // A partition that has lost its copies looks like a new one, and padding would hide that loss.
+            let missing = copied.position.target_offset - tail.log_end;
+            if missing > 0 && !copied.adopts_sequences {
+                return Some(EndVerdict::truncated(&copied.position, missing));
+            }
             if let Some(detail) = self.obstacle(tail, copied) {
                 return Some(EndVerdict::Stop(PartitionState::Diverged { detail }));
             }

@@ -256,6 +256,14 @@ fn a_retention_gap_is_not_translated_to_an_offset_before_records_that_were_passe
 }
 
 #[test]
+fn a_copy_that_is_lost_before_it_keeps_offsets_is_not_replaced_by_padding() {
+    let mut partition = started(Position { alignment: None, ..position() }, false);
+    let extent = Some(LogExtent { log_start: 0, leader_end: 0, own_markers: None });
+    partition.on_target_end(&TargetEnd { extent, ..TargetEnd::default() }, 0);
+    assert_eq!((partition.state().name(), partition.padding()), (StateName::Truncated, None));
+}
+
+#[test]
 fn equal_ends_do_not_prove_equal_offsets() {
     // The source begins at offset 1, and a marker at the target makes up for that.
     for (runs, is_stopped) in [([(1, 0, 98), (99, 99, 1)], true), ([(0, 0, 99), (99, 99, 1)], false)] {
