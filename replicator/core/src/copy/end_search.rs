@@ -54,6 +54,7 @@ pub struct EndSearch<'a> {
     /// By producer id: the offset behind the last record of each open transaction of the flow.
     open_ends: BTreeMap<i64, i64>,
     committed_end: i64,
+    foreign_end: i64,
     ends_with_marker: bool,
 }
 
@@ -111,6 +112,7 @@ impl<'a> EndSearch<'a> {
             first_transaction: FirstTransaction::NotFound { from: question.from },
             open_ends: BTreeMap::new(),
             committed_end: 0,
+            foreign_end: 0,
             ends_with_marker: false,
         }
     }
@@ -141,6 +143,7 @@ impl<'a> EndSearch<'a> {
                     // Formats 0 and 1 have no producer id, so these are somebody else's records.
                     self.own_markers = self.own_markers.filter(|_| set.last_offset() < asked);
                     next = next.max(set.last_offset().saturating_add(1));
+                    self.foreign_end = set.last_offset().saturating_add(1);
                     continue;
                 }
             };
@@ -153,6 +156,9 @@ impl<'a> EndSearch<'a> {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
+                if !is_own && !header.attributes.is_control() {
+                    self.foreign_end = header.next_offset();
+                }
             } else if header.next_offset() > asked && header.attributes.is_transactional() {
                 self.on_transactional_batch(&batch)?;
             }
@@ -243,6 +249,7 @@ impl<'a> EndSearch<'a> {
             batches: self.batches,
             extent,
             committed_end: self.committed_end,
+            foreign_end: self.foreign_end,
             ends_with_marker: self.ends_with_marker,
         }
     }

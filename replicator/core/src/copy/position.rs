@@ -188,6 +188,8 @@ pub struct TargetEnd {
     pub extent: Option<LogExtent>,
     /// The offset behind the last record that the search has found in a committed transaction of the flow, or 0.
     pub committed_end: i64,
+    /// The offset behind the last record of another writer that the search has found, or 0.
+    pub foreign_end: i64,
     /// The search has read the log's last offset, and found a transaction marker.
     pub ends_with_marker: bool,
 }
@@ -277,6 +279,7 @@ mod tests {
             batches: None,
             extent: None,
             committed_end: 0,
+            foreign_end: 0,
             ends_with_marker: false,
         }
     }

@@ -45,6 +45,7 @@ pub(super) fn target_with(records: i64) -> TargetEnd {
         batches: None,
         extent: None,
         committed_end: 0,
+        foreign_end: 0,
         ends_with_marker: false,
     }
 }

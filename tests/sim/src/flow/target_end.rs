@@ -28,6 +28,7 @@ impl Copy {
                     batches: Some(Vec::new()),
                     extent: None,
                     committed_end: 0,
+                    foreign_end: 0,
                     ends_with_marker: false,
                 };
                 self.context.spawn(async move { copy.on_target_end(index, question, Ok(end)) });

@@ -161,6 +161,7 @@ mod tests {
                 batches: Some(Vec::new()),
                 extent,
                 committed_end: 0,
+                foreign_end: 0,
                 ends_with_marker: false,
             };
             judge(&position, SequenceBasis::Exact, &tail)
@@ -183,6 +184,7 @@ mod tests {
                 batches: None,
                 extent,
                 committed_end: 0,
+                foreign_end: 0,
                 ends_with_marker: false,
             };
             judge(&position, SequenceBasis::Exact, &tail)
@@ -232,6 +234,7 @@ mod tests {
                 batches,
                 extent: None,
                 committed_end: 0,
+                foreign_end: 0,
                 ends_with_marker: false,
             };
             let verdict = match judge(&position, SequenceBasis::Exact, &tail) {

@@ -54,6 +54,7 @@ fn ours(offset: i64) -> TargetEnd {
         batches: None,
         extent: None,
         committed_end: 0,
+        foreign_end: 0,
         ends_with_marker: false,
     }
 }

@@ -2,7 +2,7 @@
 
 use super::super::end_verdict::EndVerdict;
 use super::super::in_flight::Sent;
-use super::super::rules::Delivery;
+use super::super::rules::{Delivery, Rules};
 use super::{Copied, NewestCopy};
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
@@ -69,7 +69,7 @@ impl Copied {
     pub(in crate::copy::partition) fn accept_truncated_target(
         &mut self,
         tail: &TargetEnd,
-        delivery: Delivery,
+        rules: &Rules,
     ) -> Option<i64> {
         let kept_end = self.kept_end().map_or(tail.log_end, |offset| offset.min(tail.log_end));
         self.forget_target_loss();
@@ -79,9 +79,12 @@ impl Copied {
         };
         // If the target has accepted batches after its loss, the lost records would come behind them. So the position stays, and those
         // batches are counted off.
-        let from = if written > 0 { None } else { self.source_of_end(kept_end, tail) };
+        // In a compacted topic, they would also replace the values that others have written since.
+        let would_replace_values = rules.write.source_is_compacted && tail.foreign_end > kept_end;
+        let from =
+            if written > 0 || would_replace_values { None } else { self.source_of_end(kept_end, tail) };
         let sequence = tail.sequences.iter().next();
-        self.position.sequences = match (delivery, sequence, from) {
+        self.position.sequences = match (rules.settings.delivery, sequence, from) {
             (Delivery::AtLeastOnce, ..) => Sequences::default(),
             (Delivery::Once, ..) if written > 0 => self.position.sequences.clone(),
             (Delivery::Once, Some(_), _) => tail.sequences.iter().collect(),

@@ -207,7 +207,7 @@ impl PartitionReplicator {
     /// Takes the target's end for what was written, after it lost records: the next batch follows it. Returns the
     /// source offset to copy from when it is known, which the position then has.
     pub fn accept_truncated_target(&mut self, tail: &TargetEnd, now_ms: u64) -> Option<i64> {
-        let from = self.copied.accept_truncated_target(tail, self.rules.settings.delivery);
+        let from = self.copied.accept_truncated_target(tail, &self.rules);
         self.pad_if_behind();
         self.resume(now_ms);
         from

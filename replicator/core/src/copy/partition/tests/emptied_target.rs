@@ -154,6 +154,22 @@ fn another_writers_record_is_not_taken_for_a_kept_copy() {
 }
 
 #[test]
+fn lost_values_of_a_compacted_topic_are_not_copied_behind_those_of_another_writer() {
+    // How many copies the target has kept, what was written after the loss, and the source offset from which Strait copies again.
+    for (kept, later, from) in
+        [(15, "", Some(15)), (15, "x", None), (0, "", Some(0)), (0, "xx", None), (0, "tA", Some(0))]
+    {
+        let mut replicator = with_twenty_records();
+        replicator.set_rules(WriteRules { source_is_compacted: true, ..RULES });
+        replicator.reset(0);
+        search(&mut replicator, &"c".repeat(kept));
+        replicator.resume(0);
+        let tail = search(&mut replicator, &("c".repeat(kept) + later));
+        assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{later} behind {kept} copies");
+    }
+}
+
+#[test]
 fn a_partition_goes_on_if_its_lost_copies_are_back() {
     let mut replicator = with_twenty_records();
     replicator.reset(0);

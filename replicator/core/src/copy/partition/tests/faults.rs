@@ -95,6 +95,7 @@ impl Target {
             batches,
             extent: None,
             committed_end: 0,
+            foreign_end: 0,
             ends_with_marker: false,
         }
     }

@@ -21,6 +21,7 @@ fn first_sent(stored: Position, log_end: i64, written: &[(i64, i64, i64)]) -> (i
                 batches,
                 extent: None,
                 committed_end: 0,
+                foreign_end: 0,
                 ends_with_marker: false,
             },
             0,

@@ -213,6 +213,7 @@ fn records_of_another_origin_are_counted_only_up_to_the_first_gap() {
             batches: None,
             extent: None,
             committed_end: 0,
+            foreign_end: 0,
             ends_with_marker: false,
         },
     );

@@ -43,6 +43,7 @@ fn target(markers: i64, records: i64) -> TargetEnd {
         batches: Some(vec![written]),
         extent: Some(LogExtent { log_start: 0, leader_end: log_end, own_markers: Some(markers) }),
         committed_end: 0,
+        foreign_end: 0,
         ends_with_marker: false,
     }
 }
