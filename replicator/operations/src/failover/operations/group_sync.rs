@@ -359,10 +359,9 @@ impl Translation {
             .collect();
         let answers = self.opposite_map.translate(ToSource, &asked).await?.into_iter();
         let found = answers.filter_map(|((original, offset), answer)| {
-            Some((
-                ((self.opposite.remote_topic(&original.0), original.1), offset),
-                (original, answer.offset()?),
-            ))
+            // The map still has the originals that their cluster has lost, and new records take those offsets.
+            let at = answer.offset()?.min(self.lost_from(&original).unwrap_or(i64::MAX));
+            Some((((self.opposite.remote_topic(&original.0), original.1), offset), (original, at)))
         });
         Ok(found.collect())
     }

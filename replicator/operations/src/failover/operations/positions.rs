@@ -39,6 +39,14 @@ struct Chosen {
 /// Lets the flow begin where the copy ended, or where its target has to be refilled.
 pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findings) -> Result<(), NotDone> {
     let (Starting { leg, opposite, resting, opened, .. }, refill) = (starting, starting.refill());
+    let home_ends = ends_of(opposite).await?;
+    // Home may also have lost records that were never copied, which only its end shows.
+    if refill.is_some() || opened.is_unplanned {
+        let mut intact_until = home_ends.clone();
+        let damaged = refill.iter().flat_map(|repair| repair.places());
+        intact_until.extend(damaged.map(|(place, damage)| (place, damage.lost_from)));
+        lost_offsets::rewind_at_source(steps, &intact_until, findings).await?;
+    }
     if !resting.is_inverse {
         let Some(repair) = refill else { return Ok(()) };
         findings.note_gap(
@@ -48,15 +56,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         );
         return steps.note_refill_begun(repair.clone()).await;
     }
-    let home_ends = ends_of(opposite).await?;
     let Chosen { mut starts, shifted, first_offsets } = choose(steps, starting, &home_ends, findings).await?;
-    // Home may also have lost records that were never copied, which only its end shows.
-    if refill.is_some() || opened.is_unplanned {
-        let mut intact_until = home_ends;
-        let damaged = refill.iter().flat_map(|repair| repair.places());
-        intact_until.extend(damaged.map(|(place, damage)| (place, damage.lost_from)));
-        lost_offsets::rewind_at_source(steps, &intact_until, findings).await?;
-    }
     if resting.has_unsent {
         settle::record_passed(steps, starting, &first_offsets, findings).await?;
     }

@@ -78,7 +78,7 @@ impl Translation {
         self.lost_from(arrival).is_some()
     }
 
-    fn lost_from(&self, arrival: &Place) -> Option<i64> {
+    pub(super) fn lost_from(&self, arrival: &Place) -> Option<i64> {
         Some(self.repair.as_ref()?.damage(arrival)?.lost_from)
     }
 

@@ -100,7 +100,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     };
     let damaged = repair.places().count();
     unchanged(format!(
-        "{source} has lost records in {damaged} partitions and is refilled from {target}, so it is not known how many records \
+        "{source} has lost records in {damaged} partitions, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
 }
