@@ -51,7 +51,8 @@ pub struct PartitionFacts {
     pub refilled_until: Option<i64>,
     /// The remote cluster may have accepted records of its own before the move, which the reverse flow has not copied.
     pub may_have_unsent: bool,
-    /// Without a position, the reverse flow would begin at `latest`, and so skip what clients have written since the move.
+    /// Without a position, the reverse flow would begin at the present end, and so skip what clients have written since the move. One that
+    /// has run with `latest` before keeps the ends that it stored then.
     pub begins_at_latest: bool,
 }
 

@@ -79,7 +79,7 @@ pub use offsets::question::Direction;
 pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
-pub use planner::{Listings, config_entry, reopened_record};
+pub use planner::{Listings, config_entry, lacks_latest_ends, reopened_record};
 pub use refill_notes::RefillNote;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;

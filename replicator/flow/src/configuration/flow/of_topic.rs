@@ -97,11 +97,6 @@ impl Flow {
         by_table.or_else(by_pattern).unwrap_or_else(|| (self.start, vec![ALL_TOPICS.to_owned()]))
     }
 
-    /// Whether any topic begins at `latest`.
-    pub fn may_begin_at_latest(&self) -> bool {
-        !self.latest_settings().is_empty()
-    }
-
     /// The patterns of each setting that makes topics begin at `latest`.
     pub(crate) fn latest_settings(&self) -> Vec<Vec<String>> {
         let tables = self.topic_settings.iter().filter(|table| table.initial_offset == Some(Start::Latest));

@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use strait_client::{ListOffsetsAt, Metadata};
 use strait_replicator_core::selection::TopicFilter;
+use strait_replicator_core::state_record::State;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tracing::info;
 
 use super::{PlanError, Planner};
 use crate::clock::unix_ms;
+use crate::configuration::Flow;
 use crate::flow::notes::{self, Notes};
 use crate::state_topic::StateError;
 
@@ -84,6 +86,12 @@ impl LatestEnds {
             None => LatestStart::Earliest,
         })
     }
+}
+
+/// Whether a flow has yet to store the ends for one of its settings that say `latest`, by the state topic of its target.
+pub fn lacks_latest_ends(flow: &Flow, state: &State) -> bool {
+    let moment = |patterns: &Vec<String>| notes::key(&flow.id(), &format!("{MOMENT}{}", name_of(patterns)));
+    flow.latest_settings().iter().any(|patterns| state.get(&moment(patterns)).is_none())
 }
 
 /// A short name for a setting that stays the same in every version: the FNV-1a hash of its patterns.

@@ -74,6 +74,7 @@ use earlier_copies::Held;
 use former_replicator::CopiedAhead;
 use hidden_topics::HiddenTopics;
 use latest::LatestEnds;
+pub use latest::lacks_latest_ends;
 use listing::Listing;
 pub use listing::Listings;
 use requests::TopicRequests;

@@ -12,7 +12,7 @@ use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::configuration::{Delivery, Flow};
-use strait_replicator_flow::flow::reopened_record;
+use strait_replicator_flow::flow::{lacks_latest_ends, reopened_record};
 use strait_wire::ids::Uuid;
 
 use super::deleted_topics::recreated_partitions;
@@ -107,7 +107,8 @@ async fn choose(
     let mut of_flow = PartitionFacts::default();
     of_flow.has_anonymous_copies = !opposite.flow.has_producer_id();
     of_flow.may_have_unsent = resting.has_unsent || steps.was_two_way()?;
-    (of_flow.was_copying, of_flow.begins_at_latest) = (starting.was_copying, leg.flow.may_begin_at_latest());
+    of_flow.was_copying = starting.was_copying;
+    of_flow.begins_at_latest = lacks_latest_ends(&leg.flow, &*leg.target_state().await?);
     of_flow.can_recopy = !steps.context.control.is_derived(&leg.flow.id());
     let returning = remote_ends.keys().filter(|_| of_flow.begins_at_latest);
     let returning = Vec::from_iter(returning.map(|(topic, partition)| (leg.remote_topic(topic), *partition)));
