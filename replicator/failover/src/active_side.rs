@@ -82,6 +82,16 @@ pub enum UnknownSide {
     DamagedOperation(String),
 }
 
+/// What is known about a pair beside its record.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Remains {
+    /// When the newest operation of the flow began that the target still has.
+    pub stored_start_ms: Option<i64>,
+    pub is_two_way: bool,
+    pub is_flow_held: bool,
+}
+
 impl ActiveRecord {
     /// The record that describes an operation of the flow from `source` to `target`, and that replaces `before`.
     pub fn of(operation: &Operation, (source, target): (&str, &str), before: Option<&Self>) -> Self {
@@ -321,30 +331,32 @@ impl ActiveRecord {
         passed
     }
 
-    /// If a promote has closed the source, and its target has since lost it, returns that promote as one that is being aborted. Nothing else
-    /// would open the source again. `stored` is the newest operation of the flow that the target still has.
-    pub fn lost_promote(
-        &self,
-        stored: Option<&Operation>,
-        is_two_way: bool,
-        now_ms: i64,
-    ) -> Option<Operation> {
+    /// The planned move that this record describes, if the target has lost it before it had ended. Nothing else would open a side again,
+    /// or let the flow copy after a failback. It is aborted unless it has opened its destination.
+    pub fn lost_move(&self, pair: Remains, now_ms: i64) -> Option<Operation> {
         let options = Options { deny_writes: self.denies_writes, ..Options::default() };
-        let mut promote =
-            Operation::new(&self.flow(), OperationKind::Promote, options, self.operation_started_at_ms);
-        if self.writes.is_some()
-            || self.operation != promote.id
-            || stored.is_some_and(|stored| stored.started_at_ms >= promote.started_at_ms)
-        {
-            return None;
+        let mut lost = [OperationKind::Promote, OperationKind::Failback]
+            .into_iter()
+            .map(|kind| Operation::new(&self.flow(), kind, options, self.operation_started_at_ms))
+            .find(|one| one.id == self.operation && pair.stored_start_ms < Some(one.started_at_ms))?;
+        let done = if lost.kind == OperationKind::Promote {
+            (lost.already_moved, lost.reverse_ran) = (self.moved_topics.clone(), pair.is_two_way);
+            vec![(Step::PauseReverse, pair.is_two_way), (Step::CloseSource, true)]
+        } else {
+            (lost.flow_ran, lost.reverse_ran) = (false, true);
+            if pair.is_flow_held && self.term_begun_by == lost.id && self.has_all_at(&self.source) {
+                // The runner takes it forward with `restore_progress`.
+                return Some(lost);
+            }
+            lost.already_returned = Some(self.returned_topics.clone()).filter(|topics| !topics.is_empty());
+            vec![(Step::CloseTarget, true)]
+        };
+        for (step, has_changed) in done {
+            lost.begin(step, self.since_ms);
+            lost.finish(LOST_RESULT.to_owned(), has_changed, self.since_ms);
         }
-        (promote.already_moved, promote.reverse_ran) = (self.moved_topics.clone(), is_two_way);
-        for (step, has_changed) in [(Step::PauseReverse, is_two_way), (Step::CloseSource, true)] {
-            promote.begin(step, self.since_ms);
-            promote.finish(LOST_RESULT.to_owned(), has_changed, self.since_ms);
-        }
-        promote.abort(format!("{} has lost the operation", self.target), now_ms).ok()?;
-        Some(promote)
+        lost.abort(format!("{} has lost the operation", self.target), now_ms).ok()?;
+        self.writes.is_none().then_some(lost)
     }
 
     /// Whether a later operation has taken the place of this one.
@@ -624,23 +636,27 @@ mod tests {
     }
 
     #[test]
-    fn a_promote_that_its_target_has_lost_opens_the_source_again() {
-        let at = |kind, step| advanced(begun(kind, 5), Some(step));
-        let (draining, earlier) =
-            (at(OperationKind::Promote, Step::Drain), begun(OperationKind::Failback, 1));
-        for (recorded, stored, is_lost) in [
-            (&draining, None, true),
-            (&draining, Some(&earlier), true),
-            (&draining, Some(&draining), false),
-            (&at(OperationKind::Promote, Step::SyncGroups), None, false),
-            (&at(OperationKind::Failback, Step::DrainBack), None, false),
+    fn a_move_that_the_target_has_lost_is_aborted_or_continued() {
+        use OperationKind::{Failback, Promote};
+        let (opens_source, opens_target) = (Next::Undo(Step::OpenSource, 1), Next::Undo(Step::OpenTarget, 0));
+        // The step that the move had reached, the start of the operation that the target has kept, and whether the flow is held.
+        for (kind, step, stored_start_ms, is_flow_held, next) in [
+            (Promote, Step::Drain, None, false, Some(opens_source)),
+            (Promote, Step::Drain, Some(1), false, Some(opens_source)),
+            (Promote, Step::Drain, Some(5), false, None),
+            (Promote, Step::SyncGroups, None, false, None),
+            (Failback, Step::CatchUpBack, None, true, None),
+            (Failback, Step::DrainBack, None, true, Some(opens_target)),
+            (Failback, Step::SyncGroupsBack, None, true, Some(Next::Do(Step::OpenSource))),
+            (Failback, Step::CompareRecords, None, false, None),
         ] {
-            let lost = ActiveRecord::of(recorded, ENDS, None).lost_promote(stored, false, 9);
-            assert_eq!(
-                lost.map(|promote| promote.next()),
-                is_lost.then_some(Next::Undo(Step::OpenSource, 1)),
-                "{recorded:?}"
-            );
+            let record = ActiveRecord::of(&advanced(begun(kind, 5), Some(step)), ENDS, None);
+            let lost = record.lost_move(Remains { stored_start_ms, is_two_way: false, is_flow_held }, 9);
+            let continued = lost.map(|mut lost| {
+                record.restore_progress(&mut lost, 9);
+                lost.next()
+            });
+            assert_eq!(continued, next, "{kind:?} at {step:?}");
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use strait_failover::active_side::ActiveRecord;
+use strait_failover::active_side::{ActiveRecord, Remains};
 use strait_failover::duty::{Aftermath, Duty};
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
@@ -95,7 +95,7 @@ impl FailoverOperations {
         }
         let too_slow =
             |limit: Duration| NotDone::not_yet(format!("a cluster did not answer within {limit:?}"));
-        timeout(ATTEMPT_LIMIT, self.abort_lost_promote(flow, &record))
+        timeout(ATTEMPT_LIMIT, self.restore_lost_move(flow, &record))
             .await
             .map_err(|_| too_slow(ATTEMPT_LIMIT))??;
         let finished = match self.unguarded(flow, &record) {
@@ -124,17 +124,17 @@ impl FailoverOperations {
         copied_back.map_err(|error| NotDone::at_cluster(&flow.source, &error))?
     }
 
-    /// Stores a promote again that its target has lost, so that a runner takes it back.
-    async fn abort_lost_promote(&self, flow: &Flow, record: &ActiveRecord) -> Result<(), NotDone> {
+    /// Stores a planned move again that the target has lost, so that a runner brings it to an end.
+    async fn restore_lost_move(&self, flow: &Flow, record: &ActiveRecord) -> Result<(), NotDone> {
         let (control, id) = (&self.context.control, flow.id());
         let lost = || {
-            let is_two_way =
+            let mut pair = Remains::default();
+            pair.stored_start_ms =
+                control.operation_at(&flow.target, &id)?.ok()?.map(|stored| stored.started_at_ms);
+            pair.is_two_way =
                 self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
-            record.lost_promote(
-                control.operation_at(&flow.target, &id)?.ok()?.as_ref(),
-                is_two_way,
-                unix_ms(),
-            )
+            pair.is_flow_held = control.role(&id).is_held;
+            record.lost_move(pair, unix_ms())
         };
         if lost().is_none() {
             return Ok(());
@@ -143,12 +143,13 @@ impl FailoverOperations {
         let _storing = self.lock_stored(&id).await;
         control.read_documents(&id).await.map_err(NotDone::not_yet)?;
         let is_current = self.context.active_record(flow).ok().flatten().as_ref() == Some(record);
-        if let Some(promote) = lost().filter(|_| is_current) {
-            control.write_document(&id, OPERATION, &promote).await.map_err(NotDone::not_yet)?;
+        if let Some(operation) = lost().filter(|_| is_current) {
+            control.write_document(&id, OPERATION, &operation).await.map_err(NotDone::not_yet)?;
             warn!(
                 flow = id,
-                operation = promote.id,
-                "the target has lost a promote that had closed the source, so Strait aborts that promote"
+                operation = operation.id,
+                state = operation.state.as_str(),
+                "the target has lost an unfinished move, so Strait has stored that move again"
             );
         }
         Ok(())
