@@ -8,6 +8,7 @@ use strait_failover::active_side::{ActiveRecord, Remains};
 use strait_failover::duty::{Aftermath, Duty};
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -16,7 +17,7 @@ use tracing::{info, warn};
 
 use super::outcome::NotDone;
 use super::steps::Steps;
-use super::{FailoverOperations, is_under_way};
+use super::{FailoverOperations, is_under_way, writes};
 use crate::control::{Document, OPERATION};
 
 /// The id of the last operation whose duty was done.
@@ -217,6 +218,7 @@ impl FailoverOperations {
             let all_moved = Operation { topics, already_moved: BTreeSet::new(), ..operation.clone() };
             let steps = Steps::new(self.context.clone(), &all_moved);
             found.push(steps.keep_out(Side::Source, &all_moved, &mut findings).await?.found);
+            self.close_for_staying_topics(flow, operation).await?;
             steps.store(GUARDED, &operation.id).await?;
         }
         info!(
@@ -225,6 +227,21 @@ impl FailoverOperations {
             found = found.join("; "),
             "Strait has carried out steps that a failover operation could not complete at the time"
         );
+        Ok(())
+    }
+
+    /// Closes the target for the topics that a failover has left at the source, if an earlier failover away from that target has yet to.
+    /// The pair's record no longer names the earlier one, so nobody else would.
+    async fn close_for_staying_topics(&self, flow: &Flow, failover: &Operation) -> Result<(), NotDone> {
+        let (opposite, staying) = (flow.reversed().id(), failover.all_at_target().complement());
+        let earlier = self.stored(&opposite).filter(|last| {
+            Duty::of(last).is_some_and(|duty| duty.closes_source)
+                && self.context.control.intact_document(&opposite, GUARDED).as_ref() != Some(&last.id)
+        });
+        if earlier.is_some() && staying != TopicSet::NONE {
+            let steps = Steps::watching(self.context.clone(), &flow.id(), &staying);
+            writes::close(&steps, Side::Target, &mut Findings::default()).await?;
+        }
         Ok(())
     }
 }
