@@ -32,8 +32,13 @@ pub(super) async fn account(
     let back = steps.context.control.role(&leg.flow.reversed().id());
     let was_target_lost = back.is_held && back.has_unsent;
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
-    let readable =
-        if is_way_back && opened.is_unplanned { readable_ends(leg, ends).await? } else { Offsets::new() };
+    // A failover finds its topics by their positions, so it notes no ends if a wiped target has yet to get those again.
+    let is_unnoted =
+        |place: &Place| sent.contains_key(place) && !opened.ends.contains_key(&leg.remote_topic(&place.0));
+    let readable = match opened.is_unplanned && (is_way_back || ends.keys().any(is_unnoted)) {
+        true => readable_ends(leg, ends).await?,
+        false => Offsets::new(),
+    };
     let (mut found, mut ended_refills) = (BTreeMap::new(), Vec::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
@@ -58,7 +63,10 @@ pub(super) async fn account(
                     sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
                 opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
             });
-        let readable_until = opened_at.and(readable.get(&remote).copied());
+        let readable_until = match readable.get(&remote) {
+            Some(end) => (opened_at.is_some() || is_unnoted(&place)).then_some(*end),
+            None => (opened.is_unplanned && sent.is_some() && opened.lacks(&remote.0)).then_some(0),
+        };
         facts.remote_end =
             [sent.and_then(|at| at.lost_at_target()), opened.short_end(&remote), opened_at, readable_until]
                 .into_iter()
