@@ -74,7 +74,9 @@ impl Whereabouts {
         if self.is_damaged {
             return Stretches { unsent_from: self.copied_until, ..Stretches::default() };
         }
-        let unsent_from = match self.arrived_at {
+        // A move that a failover has interrupted may not have noted where home ended.
+        let copies_end = self.received.filter(|_| !self.is_receiving).map(|at| at.home);
+        let unsent_from = match self.arrived_at.or(copies_end) {
             Some(offset) if self.has_anonymous_copies && self.copied_until == 0 && offset <= self.log.end => {
                 offset
             }
@@ -156,9 +158,12 @@ mod tests {
 
     #[test]
     fn copies_without_a_producer_id_are_not_unsent() {
-        for (facts, from) in
-            [(intact(), 20), (never_sent(), 10), (Whereabouts { log: 0..4, ..never_sent() }, 0)]
-        {
+        for (facts, from) in [
+            (intact(), 20),
+            (never_sent(), 10),
+            (Whereabouts { arrived_at: None, ..never_sent() }, 10),
+            (Whereabouts { log: 0..4, ..never_sent() }, 0),
+        ] {
             assert_eq!(Whereabouts { has_anonymous_copies: true, ..facts }.stretches(None).unsent_from, from);
         }
     }
