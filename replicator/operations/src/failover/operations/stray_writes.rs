@@ -15,11 +15,11 @@ use tracing::{debug, error};
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
-use super::progress::{Offsets, Place, named, producers_in, starts_at};
+use super::progress::{Offsets, Place, named, producers_in, read_each, starts_at};
 use super::steps::Steps;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
-use crate::failover::records::NO_PRODUCER_ID;
+use crate::failover::records::{NO_PRODUCER_ID, first_in};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 const LOOK_LIMIT: Duration = Duration::from_secs(20);
@@ -159,13 +159,23 @@ impl Watch {
                 .source
                 .list_offsets(&new, ListOffsetsAt::Timestamp(self.since_ms), IsolationLevel::ReadUncommitted)
                 .await;
+            let mut behind_copy = Vec::new();
             for (place, first) in first.map_err(|error| leg.source_failed(&error))? {
                 let (Ok(first), Some(end)) = (first, ends.get(&place)) else { continue };
                 let first = if first.offset < 0 { *end } else { first.offset };
                 let copy_end =
                     copied.get(&place).zip(starts.get(&place)).map(|(position, start)| *position.max(start));
-                self.seen.insert(place, copy_end.map_or(first, |copy_end| copy_end.min(first)));
+                behind_copy
+                    .extend(copy_end.filter(|end| *end < first).map(|end| (place.clone(), end..first)));
+                self.seen.insert(place, first);
             }
+            // A move does not wait for a position that would pass only aborted records.
+            let leg = &leg;
+            let committed = read_each(behind_copy, |(place, offsets)| async move {
+                let record = first_in(&leg.source_reader(&place).committed(), offsets).await;
+                Ok(record.map_err(NotDone::not_yet)?.map(|record| (place, record.offset)))
+            });
+            self.seen.extend(committed.await?.into_iter().flatten());
         }
         let grown =
             ends.into_iter().filter(|(place, end)| self.seen.get(place).is_some_and(|seen| seen < end));
