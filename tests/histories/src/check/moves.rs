@@ -68,9 +68,10 @@ impl BeforeMove {
     }
 
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
-        // Readiness fails until a drill that the operator has aborted is repeated.
+        // Readiness fails until a drill is repeated that the operator has aborted, or has interrupted with a move.
+        let interruptions = ["aborted: by ", "aborted: superseded by ", "records: the flow is not running"];
         let is_advised = reason.contains("is not ready: drill: ")
-            && reason.contains("aborted: by ")
+            && interruptions.iter().any(|cause| reason.contains(cause))
             && !reason.contains("same_offsets: ");
         (self.should_pass && !is_advised
             || self.is_one_way && reason.contains("you have configured the reverse flow")
