@@ -14,8 +14,10 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let mut routes = routes(facts);
     // Nobody claims equal offsets while only such a way back runs. The flow must report the shift when it resumes.
     routes.retain(|route| {
-        !(facts.without_equal_offsets.contains(&route.flow.pair.reversed())
-            && facts.status.of(route.flow.pair).any(|flow| flow.is_resting()))
+        let has_moved = |topic: Topic| facts.topics[&topic].producers_at == route.flow.pair.target;
+        let rests = facts.status.of(route.flow.pair).any(|flow| flow.is_resting())
+            || Topic::named(&route.from.name).is_some_and(has_moved);
+        !(facts.without_equal_offsets.contains(&route.flow.pair.reversed()) && rests)
     });
     let mut unreported =
         routes.iter().filter(|route| route.flow.keeps_offsets() && !is_reported(facts, route));
