@@ -66,6 +66,10 @@ impl Applications {
             | Action::Revoke(_, topic) => {
                 if matches!(action, Action::DeleteTopic(_)) {
                     self.finish().await?;
+                    if stage.observer.running_move().is_some() {
+                        // It may have sent the applications to another cluster meanwhile.
+                        stage.look().await?;
+                    }
                 }
                 let site = stage.facts().topics[&topic].producers_at;
                 match Place::find(stage, site, topic).await? {
