@@ -262,7 +262,9 @@ impl Remedies {
 
     /// Accepts the loss at which a partition has stopped, or copies its topic again.
     async fn restart_partition(&mut self, stage: &mut Stage) -> Result<bool> {
-        let partitions = stage.facts().status.partitions.clone();
+        let mut partitions = stage.facts().status.partitions.clone();
+        // A shifted partition still copies, and its repair may need a move, which a stopped one would hold up.
+        partitions.sort_by_key(|(_, partition)| partition.state == "shifted");
         for (flow, partition) in partitions {
             let (name, state) = (&partition.topic, partition.state.as_str());
             if !STOPPED.contains(&state) || stage.facts().status.of(flow).any(|status| status.is_resting()) {
