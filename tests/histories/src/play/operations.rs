@@ -4,12 +4,14 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use strait_wire::api_key::ApiKey;
+use strait_wire::error_code::ErrorCode;
 
 use super::applications::Applications;
 use super::cleaner::await_cleaner;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
-use crate::history::{Authorizer, Move, Operation, Pair, Process, Unsent};
+use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
 const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
@@ -38,7 +40,21 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
     if let Some(flow) = must_be_ready(asked).filter(|_| stage.facts().has(Circumstance::SameOffsets)) {
         await_cleaner(stage, flow).await?;
     }
+    excuse_unseen_topics(stage, asked.destination());
     operate(stage, applications, asked).await
+}
+
+/// Kafka does not list a topic that Strait may not describe, so a move cannot know of one that was never copied to its destination.
+fn excuse_unseen_topics(stage: &Stage, destination: Site) {
+    let hides = |refusal: &Refusal| {
+        (refusal.api_key, refusal.error_code) == (ApiKey::METADATA.0, ErrorCode::TOPIC_AUTHORIZATION_FAILED.0)
+    };
+    let mut facts = stage.facts();
+    for topic in stage.world.lines.refusals().into_iter().filter(hides).filter_map(|refusal| refusal.topic) {
+        if !facts.logs.keys().any(|log| log.site == destination && log.is_of(topic)) {
+            facts.each_record(Some(topic), |record| _ = record.not_expected_at.insert(destination));
+        }
+    }
 }
 
 /// The flow whose failed checks keep the operation from beginning.
