@@ -79,8 +79,8 @@ impl Copied {
         };
         // If the target has accepted batches after its loss, the lost records would come behind them. So the position stays, and those
         // batches are counted off.
-        // In a compacted topic, they would also replace the values that others have written since.
-        let would_replace_values = rules.write.source_is_compacted && tail.foreign_end > kept_end;
+        // In a compacted topic, they would also replace the values that others have written since, possibly before the loss was noticed.
+        let would_replace_values = rules.write.source_is_compacted && tail.foreign_end >= kept_end.max(1);
         let from =
             if written > 0 || would_replace_values { None } else { self.source_of_end(kept_end, tail) };
         let sequence = tail.sequences.iter().next();

@@ -170,6 +170,17 @@ fn lost_values_of_a_compacted_topic_are_not_copied_behind_those_of_another_write
 }
 
 #[test]
+fn a_sequence_does_not_prove_that_nobody_has_written_newer_values() {
+    for (end, from) in [("", Some(15)), ("xx", None)] {
+        let mut replicator = with_twenty_records();
+        replicator.set_rules(WriteRules { source_is_compacted: true, ..RULES });
+        replicator.reset(0);
+        let tail = search_remembering(&mut replicator, &("c".repeat(15) + end), Some((7, 14)));
+        assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{end}");
+    }
+}
+
+#[test]
 fn a_partition_goes_on_if_its_lost_copies_are_back() {
     let mut replicator = with_twenty_records();
     replicator.reset(0);
