@@ -33,8 +33,12 @@ pub(super) async fn account(
     let was_target_lost = back.is_held && back.has_unsent;
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
     // A failover finds its topics by their positions, so it notes no ends if a wiped target has yet to get those again.
-    let is_unnoted =
-        |place: &Place| sent.contains_key(place) && !opened.ends.contains_key(&leg.remote_topic(&place.0));
+    let metadata = leg.source.metadata().await;
+    let is_unnoted = |place: &Place| {
+        let position = sent.get(place).zip(metadata.topics.get(&place.0));
+        position.is_some_and(|(at, topic)| at.source_topic_id == topic.id)
+            && !opened.ends.contains_key(&leg.remote_topic(&place.0))
+    };
     let readable = match opened.is_unplanned && (is_way_back || ends.keys().any(is_unnoted)) {
         true => readable_ends(leg, ends).await?,
         false => Offsets::new(),
@@ -65,7 +69,7 @@ pub(super) async fn account(
             });
         let readable_until = match readable.get(&remote) {
             Some(end) => (opened_at.is_some() || is_unnoted(&place)).then_some(*end),
-            None => (opened.is_unplanned && sent.is_some() && opened.lacks(&remote.0)).then_some(0),
+            None => (opened.is_unplanned && is_unnoted(&place) && opened.lacks(&remote.0)).then_some(0),
         };
         facts.remote_end =
             [sent.and_then(|at| at.lost_at_target()), opened.short_end(&remote), opened_at, readable_until]
