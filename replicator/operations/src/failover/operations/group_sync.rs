@@ -3,7 +3,7 @@
 //! The operation commits them itself, so it works on any worker. Unlike a flow it also moves a group backwards: during a move,
 //! the side that clients leave knows what a group has read. Between two-way flows it may have read at either side, so the later offset counts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_failover::group_round::{Reader, Round};
@@ -101,13 +101,16 @@ impl Steps {
                     (None, _) => {}
                 }
             }
-            // An offset that the group has only at the other side stays, and may lie before refilled records that it has read.
-            for (place, offset) in there.into_iter().flat_map(|there| &there.offsets) {
-                if translation.is_refilled(place) && wanted.iter().all(|(_, arrival, _)| arrival != place) {
-                    let landing = Landing::At { offset: *offset, repeats: Repeats::Unknown };
-                    wanted.push((place, place.clone(), landing));
-                }
-            }
+            // An offset that the group has only at the other side stays, and may lie before records that it has read.
+            let arrivals = BTreeSet::from_iter(wanted.iter().map(|(_, arrival, _)| arrival));
+            let staying = there
+                .into_iter()
+                .flat_map(|there| &there.offsets)
+                .filter(|(place, _)| !arrivals.contains(place) && translation.may_have_read_further(place));
+            let staying = Vec::from_iter(staying.map(|(place, &offset)| {
+                (place, place.clone(), Landing::At { offset, repeats: Repeats::Unknown })
+            }));
+            wanted.extend(staying);
             let before = earlier.get(&reader.id).map(|index| &findings.groups[*index]);
             round.add(reader, there, wanted, before);
         }

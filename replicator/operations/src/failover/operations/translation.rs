@@ -73,9 +73,12 @@ impl Translation {
             && !self.opposite.selection().moves(&self.arrival(place).0)
     }
 
-    /// Whether this partition at the side that clients move to had lost records.
-    pub(super) fn is_refilled(&self, arrival: &Place) -> bool {
+    /// Whether a group that has an offset only in this partition, at the side that clients move to, may have read further. The partition
+    /// may have been refilled, or the other side may have lost the group's offset, together with the topic or with its state.
+    pub(super) fn may_have_read_further(&self, arrival: &Place) -> bool {
         self.lost_from(arrival).is_some()
+            || self.recreated.contains(&self.opposite.remote_topic(&arrival.0))
+            || self.switch_point.as_ref().is_some_and(|point| point.operation.is_empty())
     }
 
     pub(super) fn lost_from(&self, arrival: &Place) -> Option<i64> {
