@@ -9,10 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::copy::{Feed, Route};
 
-use crate::operation::{Next, Operation, OperationKind, OperationState, Options, Side, Step, Superseded};
+use crate::operation::{Operation, OperationKind, OperationState, Options, Side, Step, Superseded};
 use crate::topic_set::TopicSet;
-
-const LOST_RESULT: &str = "this step was done, but its result was lost";
 
 /// The record of the active side. Unknown fields are ignored, so that a later version can add some.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +88,8 @@ pub struct Remains {
     pub stored_start_ms: Option<i64>,
     pub is_two_way: bool,
     pub is_flow_held: bool,
+    /// The record's operation has stored one there, which a failback does just before it opens the source.
+    pub has_switch_point_at_source: bool,
 }
 
 impl ActiveRecord {
@@ -318,42 +318,34 @@ impl ActiveRecord {
         {
             return 0;
         }
-        (operation.state, operation.aborted_because) = (OperationState::Running, None);
-        let mut passed = 0;
-        while let Next::Do(step) = operation.next() {
-            operation.begin(step, now_ms);
-            if step.is_final() {
-                break;
-            }
-            operation.finish(LOST_RESULT.to_owned(), true, now_ms);
-            passed += 1;
-        }
-        passed
+        operation.pass_lost_steps(now_ms)
     }
 
-    /// The planned move that this record describes, if the target has lost it before it had ended. Nothing else would open a side again,
-    /// or let the flow copy after a failback. It is aborted unless it has opened its destination.
+    /// The planned move of a whole flow that this record describes, if the target has lost it before it had ended. Nothing else would open a
+    /// side again, or let the flow copy after a failback. It is aborted unless it may have opened its destination.
     pub fn lost_move(&self, pair: Remains, now_ms: i64) -> Option<Operation> {
         let options = Options { deny_writes: self.denies_writes, ..Options::default() };
         let mut lost = [OperationKind::Promote, OperationKind::Failback]
             .into_iter()
             .map(|kind| Operation::new(&self.flow(), kind, options, self.operation_started_at_ms))
             .find(|one| one.id == self.operation && pair.stored_start_ms < Some(one.started_at_ms))?;
-        let done = if lost.kind == OperationKind::Promote {
+        if lost.kind == OperationKind::Promote {
             (lost.already_moved, lost.reverse_ran) = (self.moved_topics.clone(), pair.is_two_way);
-            vec![(Step::PauseReverse, pair.is_two_way), (Step::CloseSource, true)]
+            lost.add_lost_step(Step::PauseReverse, pair.is_two_way, self.since_ms);
+            lost.add_lost_step(Step::CloseSource, true, self.since_ms);
         } else {
             (lost.flow_ran, lost.reverse_ran) = (false, true);
-            if pair.is_flow_held && self.term_begun_by == lost.id && self.has_all_at(&self.source) {
-                // The runner takes it forward with `restore_progress`.
+            let may_have_opened = self.term_begun_by == lost.id || pair.has_switch_point_at_source;
+            if may_have_opened && pair.is_flow_held && !self.is_split() {
+                if self.groups == Side::Source {
+                    // The offsets that the target has now may be those of any earlier time.
+                    lost.add_lost_step(Step::SyncGroupsBack, true, now_ms);
+                }
+                lost.pass_lost_steps(now_ms);
                 return Some(lost);
             }
             lost.already_returned = Some(self.returned_topics.clone()).filter(|topics| !topics.is_empty());
-            vec![(Step::CloseTarget, true)]
-        };
-        for (step, has_changed) in done {
-            lost.begin(step, self.since_ms);
-            lost.finish(LOST_RESULT.to_owned(), has_changed, self.since_ms);
+            lost.add_lost_step(Step::CloseTarget, true, self.since_ms);
         }
         lost.abort(format!("{} has lost the operation", self.target), now_ms).ok()?;
         self.writes.is_none().then_some(lost)
@@ -396,6 +388,7 @@ impl ActiveRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operation::Next;
 
     const ENDS: (&str, &str) = ("east", "west");
 
@@ -651,12 +644,20 @@ mod tests {
             (Failback, Step::CompareRecords, None, false, None),
         ] {
             let record = ActiveRecord::of(&advanced(begun(kind, 5), Some(step)), ENDS, None);
-            let lost = record.lost_move(Remains { stored_start_ms, is_two_way: false, is_flow_held }, 9);
-            let continued = lost.map(|mut lost| {
-                record.restore_progress(&mut lost, 9);
-                lost.next()
-            });
-            assert_eq!(continued, next, "{kind:?} at {step:?}");
+            let lost = record.lost_move(Remains { stored_start_ms, is_flow_held, ..Remains::default() }, 9);
+            assert_eq!(lost.map(|lost| lost.next()), next, "{kind:?} at {step:?}");
+        }
+    }
+
+    #[test]
+    fn a_lost_failback_neither_reopens_the_target_nor_moves_groups_twice() {
+        let pair = Remains { is_flow_held: true, has_switch_point_at_source: true, ..Remains::default() };
+        for (step, groups) in [(Step::DrainBack, Side::Target), (Step::CompareBack, Side::Source)] {
+            let record =
+                ActiveRecord::of(&advanced(begun(OperationKind::Failback, 5), Some(step)), ENDS, None);
+            let lost = record.lost_move(pair, 9).expect("a lost failback");
+            assert_eq!((lost.next(), lost.groups_side()), (Next::Do(Step::OpenSource), groups), "{step:?}");
+            assert!(lost.has_lost_result(Step::SettleUnsent));
         }
     }
 }

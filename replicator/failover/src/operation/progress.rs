@@ -9,6 +9,8 @@ use utoipa::ToSchema;
 use super::{OperationKind, Options, Side, Step};
 use crate::topic_set::TopicSet;
 
+const LOST_RESULT: &str = "this step was done, but its result was lost";
+
 /// The state of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -327,6 +329,32 @@ impl Operation {
         if self.next() == Next::Nothing {
             (self.state, self.ended_at_ms) = (OperationState::Done, Some(now_ms));
         }
+    }
+
+    /// Enters a step that is known to have been done, although the cluster that stored it has lost it.
+    pub(crate) fn add_lost_step(&mut self, step: Step, has_changed: bool, now_ms: i64) {
+        self.begin(step, now_ms);
+        self.finish(LOST_RESULT.to_owned(), has_changed, now_ms);
+    }
+
+    /// The same for all steps before the one that opens the destination, which is begun again. Returns their number.
+    pub(crate) fn pass_lost_steps(&mut self, now_ms: i64) -> usize {
+        (self.state, self.aborted_because) = (OperationState::Running, None);
+        let mut passed = 0;
+        while let Next::Do(step) = self.next() {
+            if step.is_final() {
+                self.begin(step, now_ms);
+                break;
+            }
+            self.add_lost_step(step, true, now_ms);
+            passed += 1;
+        }
+        passed
+    }
+
+    /// Whether a step was done, and what it found is no longer known.
+    pub fn has_lost_result(&self, step: Step) -> bool {
+        self.steps.iter().any(|begun| begun.step == step && begun.found == LOST_RESULT)
     }
 
     /// The step that was begun last is given up, and the operation continues.

@@ -135,6 +135,10 @@ impl FailoverOperations {
             pair.is_two_way =
                 self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
             pair.is_flow_held = control.role(&id).is_held;
+            pair.has_switch_point_at_source = self
+                .context
+                .intact_switch_point(&flow.reversed().id())
+                .is_some_and(|point| point.operation == record.operation);
             record.lost_move(pair, unix_ms())
         };
         if lost().is_none() {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, json};
 use strait_failover::copy_turn::{RestingFlow, ReverseStop};
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::report::Findings;
 use strait_failover::role::Role;
 use strait_failover::topic_set::TopicSet;
@@ -142,9 +142,16 @@ impl Steps {
         } else {
             let prepare = async || {
                 let mut resting = RestingFlow::default();
-                (resting.exists, resting.is_held, resting.is_settled) = (true, true, true);
+                (resting.exists, resting.is_held) = (true, true);
+                resting.is_settled = !operation.has_lost_result(Step::SettleUnsent);
                 resting.has_unsent =
                     self.context.control.role(&self.id).has_unsent || findings.unsent_records() > Some(0);
+                if resting.has_unsent && !resting.is_settled {
+                    findings.note_gap(format!(
+                        "{} lost the decision about the unsent records of {}, so they are copied even if you dropped or exported them",
+                        flow.target, flow.source
+                    ));
+                }
                 resting.is_inverse = self.reverse_for(&self.flow()?).await?.way_back == WayBack::Inverse;
                 preparation::prepare(self, (Direction::Forward, &operation.moving()), resting, findings)
                     .await?;
