@@ -15,7 +15,7 @@ use super::applications::Applications;
 use super::operations::run_move;
 use super::stage::Stage;
 use super::topic_commands::change_topic;
-use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path};
+use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path, third_cluster};
 use crate::history::{
     Command, Disk, Flow, Move, Offsets, Operation, Pair, Process, Signal, Site, Topic, TopicCommand, Unsent,
 };
@@ -255,7 +255,15 @@ impl Remedies {
         let failback = away
             .filter(|_| std::mem::take(&mut self.needs_failback))
             .map(|flow| Move { unsent: Some(Unsent::Export), ..Move::plain(Operation::Failback, flow) });
-        let Some(asked) = failback.or_else(|| self.advised_move.take()) else { return Ok(false) };
+        let Some(mut asked) = failback.or_else(|| self.advised_move.take()) else { return Ok(false) };
+        // The refusal says that clients must first leave the third cluster.
+        let third = third_cluster(&stage.facts(), asked);
+        let onward = third.and_then(|site| stage.facts().arrived_by.get(&site).copied());
+        if let Some(flow) = onward.filter(|flow| self.attempt(format!("return along {flow}")) == Some(false))
+        {
+            self.advised_move = Some(asked);
+            asked = Move { unsent: Some(Unsent::Export), ..Move::plain(Operation::Failback, flow) };
+        }
         stage.tell(asked);
         run_move(stage, applications, asked).await.map(|()| true)
     }
