@@ -129,9 +129,12 @@ impl FailoverOperations {
     async fn restore_lost_move(&self, flow: &Flow, record: &ActiveRecord) -> Result<(), NotDone> {
         let (control, id) = (&self.context.control, flow.id());
         let lost = || {
+            let stored = control.operation_at(&flow.target, &id)?.ok()?;
+            if stored.as_ref().is_some_and(|stored| stored.id == record.operation) {
+                return None;
+            }
             let mut pair = Remains::default();
-            pair.stored_start_ms =
-                control.operation_at(&flow.target, &id)?.ok()?.map(|stored| stored.started_at_ms);
+            pair.stored_start_ms = stored.map(|stored| stored.started_at_ms);
             pair.is_two_way =
                 self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
             pair.is_flow_held = control.role(&id).is_held;
@@ -166,12 +169,16 @@ impl FailoverOperations {
         let last = self.stored(&id).filter(|operation| !is_under_way(operation))?;
         let has_reversed = (last.kind, last.state) == (OperationKind::Reverse, OperationState::Done);
         let operation = Duty::bearer(last, record, context.reported_operations(&id))?;
-        let is_done = |part| context.control.intact_document(&id, part).as_ref() == Some(&operation.id);
+        let is_done = |part| self.has_done(&operation, part);
         let mut since = Aftermath::default();
         since.is_source_up = !context.is_away(&flow.source);
         since.is_opened = is_done(GUARDED) || is_done(OPENED) || self.may_have_moved_on(flow, &operation);
         since.is_closed = is_done(GUARDED) || has_reversed;
         Duty::due(&operation, since).map(|duty| (operation, duty))
+    }
+
+    fn has_done(&self, operation: &Operation, part: &Document<String>) -> bool {
+        self.context.control.intact_document(&operation.flow, part).as_ref() == Some(&operation.id)
     }
 
     /// Whether a later operation of another pair concerns the cluster that this one could not open. Its clients may have left by now.
@@ -239,8 +246,7 @@ impl FailoverOperations {
     async fn close_for_staying_topics(&self, flow: &Flow, failover: &Operation) -> Result<(), NotDone> {
         let (opposite, staying) = (flow.reversed().id(), failover.all_at_target().complement());
         let earlier = self.stored(&opposite).filter(|last| {
-            Duty::of(last).is_some_and(|duty| duty.closes_source)
-                && self.context.control.intact_document(&opposite, GUARDED).as_ref() != Some(&last.id)
+            Duty::of(last).is_some_and(|duty| duty.closes_source) && !self.has_done(last, GUARDED)
         });
         if earlier.is_some() && staying != TopicSet::NONE {
             let steps = Steps::watching(self.context.clone(), &flow.id(), &staying);

@@ -478,9 +478,7 @@ impl Leg {
         let at_source = self.source.metadata().await;
         // Another daemon may copy some partitions, and only their stored positions are known here.
         let stored = self.stored_as(|position| (position.source_topic_id, position.target_offset)).await?;
-        let stored = stored
-            .into_iter()
-            .filter(|((topic, _), (id, _))| at_source.topics.get(topic).is_some_and(|topic| topic.id == *id));
+        let stored = stored.into_iter().filter(|((topic, _), (id, _))| has_topic(&at_source, topic, *id));
         let mut written: Offsets = stored
             .map(|((topic, partition), (_, offset))| ((self.remote_topic(&topic), partition), offset))
             .collect();
@@ -531,6 +529,11 @@ impl Leg {
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {
         NotDone::at_cluster(&self.flow.source, error)
     }
+}
+
+/// Whether the cluster's topic of this name has this id, so that a position which was stored with the id still describes it.
+pub(super) fn has_topic(metadata: &Metadata, topic: &str, id: Uuid) -> bool {
+    metadata.topics.get(topic).is_some_and(|topic| topic.id == id)
 }
 
 /// The producer ids that flows have published. Their keys come before all others.

@@ -18,7 +18,9 @@ use strait_replicator_flow::state_topic::Isolation;
 use super::compared_logs::ComparedLogs;
 use super::deleted_topics;
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_positions, position_at, read_each};
+use super::progress::{
+    Leg, Offsets, Place, equal_offsets, has_topic, named, newest_positions, position_at, read_each,
+};
 use super::steps::Steps;
 use super::waiting::counted;
 use crate::control::Document;
@@ -108,7 +110,7 @@ impl Steps {
         let mut positions = leg.newest_stored().await?;
         positions.retain(|(topic, _), _| copied.contains_key(topic));
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
-            metadata.topics.get(topic).is_some_and(|topic| topic.id == position.source_topic_id)
+            has_topic(&metadata, topic, position.source_topic_id)
         };
         let (mut source, leftovers) =
             (SourceSurvey::default(), self.context.leftovers(&leg.flow.reversed())?);

@@ -116,13 +116,16 @@ impl Runner {
     async fn restore_progress(&mut self) -> Result<(), Stopped> {
         let Ok(flow) = self.steps.configured_flow() else { return Ok(()) };
         let Ok(Some(record)) = self.context.active_record(&flow) else { return Ok(()) };
-        let has_lost_steps = record.restore_progress(&mut self.operation, unix_ms()) > 0
-            || self.operation.has_lost_result(Step::Check);
+        if record.restore_progress(&mut self.operation, unix_ms()) == 0
+            && !self.operation.has_lost_result(Step::Check)
+        {
+            return Ok(());
+        }
         let gap = format!(
             "{} lost the results of some steps after clients had moved, so it may have lost records too; run `strait flow verify`",
             flow.target
         );
-        if has_lost_steps && !self.findings.gaps.contains(&gap) {
+        if !self.findings.gaps.contains(&gap) {
             self.findings.note_gap(gap);
             findings::keep(&self.context, &self.operation, &self.findings).await?;
         }

@@ -12,7 +12,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, ends_at};
+use super::progress::{Leg, Offsets, Place, ends_at, has_topic};
 use super::steps::Steps;
 
 /// Divides each partition, and enters the offsets that the target will never get into the ledger and the report.
@@ -35,8 +35,7 @@ pub(super) async fn account(
     // A failover finds its topics by their positions, so it notes no ends if a wiped target has yet to get those again.
     let metadata = leg.source.metadata().await;
     let is_unnoted = |place: &Place| {
-        let position = sent.get(place).zip(metadata.topics.get(&place.0));
-        position.is_some_and(|(at, topic)| at.source_topic_id == topic.id)
+        sent.get(place).is_some_and(|at| has_topic(&metadata, &place.0, at.source_topic_id))
             && !opened.ends.contains_key(&leg.remote_topic(&place.0))
     };
     let readable = match opened.is_unplanned && (is_way_back || ends.keys().any(is_unnoted)) {

@@ -15,7 +15,7 @@ use strait_wire::batch::Record;
 
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_each, read_from, starts_at};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, has_topic, named, read_each, read_from, starts_at};
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches, waiting};
 
@@ -187,8 +187,8 @@ async fn copied_until(
         leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
     let (mut positions, mut uncertain) = (Offsets::new(), Vec::new());
     for (place, &end) in ends {
-        let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
-        let stored = stored.remove(place).filter(|stored| Some(stored.source_topic_id) == topic_id);
+        let stored =
+            stored.remove(place).filter(|stored| has_topic(&metadata, &place.0, stored.source_topic_id));
         let offset = match (repair.and_then(|repair| repair.damage(place)), stored) {
             (Some(damage), _) => damage.lost_from,
             (None, None) => 0,
