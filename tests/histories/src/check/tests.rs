@@ -479,3 +479,27 @@ fn repeats_on_the_way_are_excused_in_every_log_but_the_original() {
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{name}");
     }
 }
+
+#[test]
+fn a_way_back_without_equal_offsets_excuses_a_shift_only_while_the_topic_is_away() {
+    let mut facts = healthy(Topic::Orders);
+    set_log(&mut facts, West, 1, ALL);
+    facts.setup.flows[0].offsets = Offsets::Same;
+    facts.without_equal_offsets.insert(FLOW.reversed());
+    assert_eq!(symptoms(&facts), [Symptom::UnreportedShift]);
+    facts.topic(Topic::Orders).producers_at = West;
+    assert!(offsets::check(&facts).is_empty());
+}
+
+#[test]
+fn a_failed_drill_may_block_a_healthy_move_only_if_the_operator_has_interrupted_it() {
+    let mut facts = healthy(Topic::Orders);
+    facts.now = Duration::from_secs(60);
+    facts.calm.note(true, Duration::ZERO);
+    show_flow(&mut facts, "running", None);
+    let before = BeforeMove::new(&facts, Move::plain(Operation::Promote, FLOW));
+    for (cause, is_excused) in [("aborted: superseded by a failover", true), ("a canary is missing", false)] {
+        let failure = before.check_refusal(&format!("east--west is not ready: drill: {cause}"));
+        assert_eq!(failure.is_none(), is_excused, "{cause}");
+    }
+}
