@@ -383,6 +383,10 @@ impl Facts {
         self.circumstances.contains(&circumstance)
     }
 
+    pub(super) fn has_log(&self, site: Site, topic: Topic) -> bool {
+        self.logs.keys().any(|log| log.site == site && log.is_of(topic))
+    }
+
     pub(crate) fn disturb(&mut self) {
         self.calm.note(false, self.now);
         self.calm_elsewhere.note(false, self.now);
@@ -476,6 +480,13 @@ impl Facts {
         };
         if strays.all(has_just_strayed) {
             self.strayed.retain(|flow| flow.source != site);
+        }
+    }
+
+    /// Kafka does not list a topic that Strait may not describe, so a move cannot know of one that was never copied to its destination.
+    pub(crate) fn excuse_unseen_topic(&mut self, topic: Topic, destination: Site) {
+        if !self.has_log(destination, topic) {
+            self.each_record(Some(topic), |record| _ = record.not_expected_at.insert(destination));
         }
     }
 

@@ -67,6 +67,14 @@ impl BeforeMove {
         }
     }
 
+    /// Strait cannot count the records of topics that are `hidden` at the flow's source, unless it knows them from an earlier copy.
+    pub(crate) fn without_unseen(mut self, facts: &Facts, hidden: &[Topic]) -> Self {
+        let is_unseen =
+            |topic: Topic| hidden.contains(&topic) && !facts.has_log(self.asked.flow.target, topic);
+        self.unsent.retain(|id| !is_unseen(facts.records[*id].topic));
+        self
+    }
+
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
         // Readiness fails until a drill is repeated that the operator has aborted, or has interrupted with a move.
         let interruptions = ["aborted: by ", "aborted: superseded by ", "records: the flow is not running"];

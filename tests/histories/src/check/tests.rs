@@ -503,3 +503,31 @@ fn a_failed_drill_may_block_a_healthy_move_only_if_the_operator_has_interrupted_
         assert_eq!(failure.is_none(), is_excused, "{cause}");
     }
 }
+
+#[test]
+fn a_hidden_topic_is_excused_only_if_the_destination_has_no_copy_of_it() {
+    let mut facts = copied(Topic::Orders, &[0]);
+    facts.excuse_unseen_topic(Topic::Orders, West);
+    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
+    facts.set_logs(West, [].into());
+    facts.excuse_unseen_topic(Topic::Orders, West);
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn a_count_may_leave_out_a_hidden_topic_only_if_it_was_never_copied() {
+    for (has_copy, hidden, is_wrong) in
+        [(false, &[Topic::Orders][..], false), (true, &[Topic::Orders], true), (false, &[], true)]
+    {
+        let mut facts = copied(Topic::Orders, &[]);
+        facts.logs.retain(|log, _| has_copy || log.site == East);
+        move_clients(&mut facts, Topic::Orders);
+        let before =
+            BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW)).without_unseen(&facts, hidden);
+        let operation =
+            json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
+        let report = json!({ "result": "passed", "operation": operation, "findings": { "unsent": [] } });
+        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
+        assert_eq!(!failures.is_empty(), is_wrong, "{has_copy} {hidden:?}");
+    }
+}

@@ -11,7 +11,7 @@ use super::applications::Applications;
 use super::cleaner::await_cleaner;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
-use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Unsent};
+use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Topic, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
 const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
@@ -40,21 +40,22 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
     if let Some(flow) = must_be_ready(asked).filter(|_| stage.facts().has(Circumstance::SameOffsets)) {
         await_cleaner(stage, flow).await?;
     }
-    excuse_unseen_topics(stage, asked.destination());
     operate(stage, applications, asked).await
 }
 
-/// Kafka does not list a topic that Strait may not describe, so a move cannot know of one that was never copied to its destination.
-fn excuse_unseen_topics(stage: &Stage, destination: Site) {
+/// The topics that Strait may not describe at a cluster.
+fn hidden_topics(stage: &Stage, site: Site) -> Vec<Topic> {
     let hides = |refusal: &Refusal| {
         (refusal.api_key, refusal.error_code) == (ApiKey::METADATA.0, ErrorCode::TOPIC_AUTHORIZATION_FAILED.0)
     };
-    let mut facts = stage.facts();
-    for topic in stage.world.lines.refusals().into_iter().filter(hides).filter_map(|refusal| refusal.topic) {
-        if !facts.logs.keys().any(|log| log.site == destination && log.is_of(topic)) {
-            facts.each_record(Some(topic), |record| _ = record.not_expected_at.insert(destination));
-        }
-    }
+    stage
+        .world
+        .lines
+        .refusals_at(site)
+        .into_iter()
+        .filter(hides)
+        .filter_map(|refusal| refusal.topic)
+        .collect()
 }
 
 /// The flow whose failed checks keep the operation from beginning.
@@ -143,8 +144,16 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
         Ok(started) => {
             let id = started["id"].as_str().unwrap_or_default().to_owned();
             let asked = as_answered(asked, &started).unwrap_or(asked);
+            let Pair { source, target } = asked.flow;
+            for topic in hidden_topics(stage, if asked.destination() == target { source } else { target }) {
+                stage.facts().excuse_unseen_topic(topic, asked.destination());
+            }
             // Single topics can move by another operation than all of them would.
-            before = before.map(|_| BeforeMove::new(&stage.facts(), asked));
+            let hidden = hidden_topics(stage, source);
+            before = before.map(|_| {
+                let facts = stage.facts();
+                BeforeMove::new(&facts, asked).without_unseen(&facts, &hidden)
+            });
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
         }
         Err(problem) => {

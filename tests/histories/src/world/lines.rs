@@ -113,6 +113,10 @@ impl Lines {
         self.refusals.values().flat_map(Refusals::in_force).collect()
     }
 
+    pub(crate) fn refusals_at(&self, site: Site) -> Vec<Refusal> {
+        self.refusals.get(&site).into_iter().flat_map(Refusals::in_force).collect()
+    }
+
     /// Whether a line is cut, slow or stalled.
     pub(crate) fn are_disturbed(&self) -> bool {
         let is_stalled =
