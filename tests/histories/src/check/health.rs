@@ -57,7 +57,11 @@ fn attention(facts: &Facts) -> Option<String> {
         let is_of_past = |check: &CheckResult| ["drill", "verification"].contains(&check.check.as_str());
         let is_true = |check: &CheckResult| {
             let is_removed = |(flow, topic): &(Pair, String)| {
-                *flow == pair.reversed() && check.found.contains(&format!("it does not copy {topic} back"))
+                let is_written_there =
+                    facts.records.iter().any(|one| (one.log.site, &one.log.name) == (pair.target, topic));
+                *flow == pair.reversed()
+                    && (check.found.contains(&format!("it does not copy {topic} back"))
+                        || is_written_there && check.found.contains(&format!(" wrote to {topic}-")))
             };
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)

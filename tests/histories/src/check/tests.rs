@@ -531,3 +531,17 @@ fn a_count_may_leave_out_a_hidden_topic_only_if_it_was_never_copied() {
         assert_eq!(!failures.is_empty(), is_wrong, "{has_copy} {hidden:?}");
     }
 }
+
+#[test]
+fn another_writer_is_rightly_named_only_if_it_exists_and_its_topic_is_not_copied_back() {
+    for (written_at, is_removed, is_false) in [(West, true, false), (West, false, true), (East, true, true)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.records[2].log.site = written_at;
+        facts.refused_paths.extend(is_removed.then(|| (FLOW.reversed(), "orders".to_owned())));
+        show_flow(&mut facts, "running", None);
+        let check = json!({ "check": "other_writers", "level": "failure", "found": "producer id 1 wrote to orders-0" });
+        facts.status.readiness =
+            vec![(0, FLOW, serde_json::from_value(json!({ "checks": [check] })).expect("readiness"))];
+        assert_eq!(symptoms(&facts).contains(&Symptom::FalseAlarm), is_false, "{written_at} {is_removed}");
+    }
+}
