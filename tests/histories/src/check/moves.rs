@@ -197,7 +197,10 @@ impl BeforeMove {
                 || record.log != log
                 || is_listed;
             let is_missing = offset < account.copied_until && !copied.contains(&id) && !is_excused;
-            let is_beyond = account.end_offset.is_some_and(|end| offset >= end) && record.log == log;
+            // The opposite flow of a two-way pair brings the records of a deleted topic back at any time.
+            let has_come_back = was_deleted && record.is_optional && facts.has(Circumstance::TwoWay);
+            let is_beyond =
+                account.end_offset.is_some_and(|end| offset >= end) && record.log == log && !has_come_back;
             (is_missing.then_some("was never copied"))
                 .or(is_beyond.then_some("is behind that end"))
                 .map(|wrong| (offset, wrong))

@@ -545,3 +545,22 @@ fn another_writer_is_rightly_named_only_if_it_exists_and_its_topic_is_not_copied
         assert_eq!(symptoms(&facts).contains(&Symptom::FalseAlarm), is_false, "{written_at} {is_removed}");
     }
 }
+
+#[test]
+fn only_a_deleted_record_that_has_come_back_may_lie_behind_the_reported_end() {
+    for (is_deleted, is_two_way, is_wrong) in [(true, true, false), (true, false, true), (false, true, true)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        facts.circumstances.insert(Circumstance::DeletedTopic);
+        facts.circumstances.extend(is_two_way.then_some(Circumstance::TwoWay));
+        facts.each_record(None, |record| record.is_optional = is_deleted);
+        let operation =
+            json!({ "flow": "east--west", "kind": "promote", "state": "done", "options": {}, "steps": [] });
+        let account = json!({ "topic": "orders", "partition": 0, "copied_until": 0, "end_offset": 0 });
+        let report =
+            json!({ "result": "passed", "operation": operation, "findings": { "partitions": [account] } });
+        let before = BeforeMove::new(&facts, Move::plain(Operation::Promote, FLOW));
+        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
+        assert_eq!(!failures.is_empty(), is_wrong, "{is_deleted} {is_two_way}");
+    }
+}
