@@ -113,8 +113,12 @@ impl LossRules<'_> {
             }
             return Vec::new();
         }
-        let fetched_epoch = self.replicator.fetched_epoch();
+        let (fetched_epoch, compared_epoch) =
+            (self.replicator.fetched_epoch(), self.replicator.compared_epoch(leader_epoch));
+        self.replicator.set_accepting_epoch(-1);
         let (offset, leader_epoch, kind) = match epoch_end {
+            // The epoch of the last leader may have had no records, in which case its followers have never learned it.
+            Some(end) if end.end_offset >= fetch_offset && fetched_epoch < 0 => return Vec::new(),
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
             Some(end) if end.end_offset >= fetch_offset => {
                 let kind = TruncationKind::ReplacedEarlier;
@@ -125,7 +129,7 @@ impl LossRules<'_> {
                 return Vec::new();
             }
             // The source never had our last epoch, which may have begun before its own earlier one ended (KIP-279).
-            Some(end) if log_end > end.end_offset && end.epoch < fetched_epoch => {
+            Some(end) if log_end > end.end_offset && end.epoch < compared_epoch => {
                 (end.end_offset, end.epoch, TruncationKind::ReplacedEarlier)
             }
             Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
@@ -147,6 +151,7 @@ impl LossRules<'_> {
 
     /// The source rejected a fetch, and had only another flow's padding from the fetch offset to `log_start`. Nothing is lost.
     pub fn on_padding_deleted(&mut self, log_start: i64) -> Vec<LossAction> {
+        self.replicator.set_accepting_epoch(-1);
         self.jump_to_log_start(log_start, false)
     }
 

@@ -88,6 +88,21 @@ fn a_truncated_partition_writes_what_it_holds_before_it_moves_back() {
 }
 
 #[test]
+fn a_position_without_an_epoch_is_compared_once_when_the_leader_changes() {
+    // An epoch that ends at the position had no records, or none that the flow needs.
+    for (end_offset, expected) in [(100, vec![]), (95, continues_after(StateName::Diverged, (-1, 99)).into())]
+    {
+        let mut partition = Partition::new(running(90, 90), LossPolicy::Continue);
+        partition.replicator.move_to(100);
+        partition.replicator.set_accepting_epoch(1);
+        assert_eq!([1, 2].map(|leader_epoch| partition.replicator.compared_epoch(leader_epoch)), [-1, 1]);
+        partition.truncate(end_offset, 110);
+        assert_eq!(partition.poll(), expected, "{end_offset}");
+        assert_eq!(partition.position(), end_offset);
+    }
+}
+
+#[test]
 fn a_failure_during_the_drain_does_not_let_new_records_be_counted_off() {
     let mut partition = with_backlog(LossPolicy::Continue);
     partition.truncate(120, 200);

@@ -220,7 +220,7 @@ impl CopiedPartition {
         self.session_offset().map(|fetch_offset| FetchPosition {
             fetch_offset,
             current_leader_epoch: self.assignment.source.leader_epoch,
-            last_fetched_epoch: self.replicator.fetched_epoch(),
+            last_fetched_epoch: self.replicator.compared_epoch(self.assignment.source.leader_epoch),
         })
     }
 
@@ -274,6 +274,7 @@ impl CopiedPartition {
         }
         if is_current && data.preferred_read_replica < 0 {
             self.continued_in_epoch = self.assignment.source.leader_epoch;
+            self.replicator.set_accepting_epoch(self.continued_in_epoch);
         }
     }
 

@@ -36,6 +36,23 @@ impl PartitionReplicator {
         self.phase.window().map_or(self.position().leader_epoch, |window| window.fetched_epoch)
     }
 
+    /// The epoch that the leader of `leader_epoch` is to compare with its log. A position that a move or a reset has chosen has no epoch until
+    /// a batch is fetched. A new leader is then asked where its predecessor's epoch ends, because it may have reused earlier offsets.
+    pub fn compared_epoch(&self, leader_epoch: i32) -> i32 {
+        let accepted_in = self.phase.window().map_or(-1, |window| window.accepted_in_epoch);
+        match self.fetched_epoch() {
+            -1 if accepted_in < leader_epoch && !self.is_probing_epoch() => accepted_in,
+            fetched => fetched,
+        }
+    }
+
+    /// The leader of this epoch has accepted the fetch offset. With -1, no leader is known to have.
+    pub fn set_accepting_epoch(&mut self, leader_epoch: i32) {
+        if let Some(window) = self.phase.window_mut() {
+            window.accepted_in_epoch = leader_epoch;
+        }
+    }
+
     /// Takes in the batches of a fetch of this generation, in order; `fetch_offset` is where the next one begins.
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         self.event(|this| {
