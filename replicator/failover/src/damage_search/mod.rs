@@ -121,7 +121,9 @@ impl<'a, E> Search<'a, E> {
     async fn refill_clues(&self, lost_from: i64) -> Result<RefillClues, E> {
         let (kept, mut clues) = (self.last_shared(lost_from).await?, RefillClues::default());
         clues.copied = self.logs.translate(Forward, Source, lost_from).await?.offset();
-        let returned = self.logs.next_original(Back, lost_from).await?;
+        // Copies behind the last committed record are lost too: a recovery may have aborted them, or written markers in their place.
+        let behind_kept = kept.as_ref().filter(|_| !self.partition.keeps_offsets).map(|kept| kept.offset + 1);
+        let returned = self.logs.next_original(Back, behind_kept.unwrap_or(lost_from)).await?;
         (clues.returned, clues.returned_until) = (returned.exact(), returned.offset());
         match &kept {
             Some(kept) => clues.behind_kept = self.behind_copy(kept.offset).await?,

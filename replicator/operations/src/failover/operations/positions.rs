@@ -11,7 +11,7 @@ use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
-use strait_replicator_flow::configuration::{Delivery, Flow};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{lacks_latest_ends, reopened_record};
 use strait_wire::ids::Uuid;
 
@@ -98,7 +98,7 @@ async fn choose(
         false => starts_at(&leg.source, &leg.flow.source, &kept).await?,
     };
     // A refill also brings the records of a transaction that has lost its marker, which the flow aborts if it lies behind the position.
-    let stable_ends = match starting.refill().is_some() && leg.flow.delivery == Delivery::Transactions {
+    let stable_ends = match starting.refill().is_some() {
         true => opposite.ends(&opposite.topics().await?, IsolationLevel::ReadCommitted).await?,
         false => Offsets::new(),
     };
