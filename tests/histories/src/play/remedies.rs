@@ -68,6 +68,7 @@ impl Remedies {
             || !applications.are_at_work() && self.abort_hanging_transaction(stage).await?
             || self.follow_advice(stage).await
             || self.add_partitions(stage).await?
+            || self.fail_over_stranded_topics(stage, applications).await?
             || self.run_operation(stage, applications).await?
             || self.fail_back(stage, applications).await?
             || self.restart_partition(stage).await?;
@@ -226,6 +227,25 @@ impl Remedies {
             }
         }
         Ok(false)
+    }
+
+    /// Single topics have failed over, and the last report says that their source has lost the others too.
+    async fn fail_over_stranded_topics(
+        &mut self,
+        stage: &mut Stage,
+        applications: &mut Applications,
+    ) -> Result<bool> {
+        let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
+        let words = summary
+            .split_once("has also lost the topics")
+            .and_then(|(_, advice)| quoted_command(advice, "strait move "));
+        let flow = words.and_then(|words| Pair::parse(words.first()?));
+        let Some(flow) = flow.filter(|flow| self.attempt(format!("fail over {flow}")).is_some()) else {
+            return Ok(false);
+        };
+        let asked = Move { names_cluster: true, force: true, ..Move::plain(Operation::Failover, flow) };
+        stage.tell(asked);
+        run_move(stage, applications, asked).await.map(|()| true)
     }
 
     /// Runs the operation that the status names, or else the `reverse` with which the runbooks follow every failover.

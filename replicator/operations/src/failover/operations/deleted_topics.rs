@@ -13,7 +13,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, ends_at, selection_of};
+use super::progress::{Leg, ends_at, newest_positions, selection_of};
 use super::steps::Steps;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
@@ -88,6 +88,29 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
         .filter(|topic| selection.moves(topic) && !steps.asked.already_moved.contains(topic));
     let names = moving.map(|topic| (selection.policy.remote_topic(flow.name_of_source(), &topic), topic));
     Ok(names.filter(|(kept, _)| listed.topics.contains_key(kept)).collect())
+}
+
+/// Fails if a source that has lost its data also lacks all topics whose clients have not moved. Once it had other topics again, these would
+/// look deleted: their copies would lose their ACLs, and no move would restore them.
+pub(super) async fn check_none_stranded(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
+    let (id, Flow { source, target, .. }) = (&steps.id, &leg.flow);
+    let (selection, moved) = (selection_of(&steps.configured_flow()?)?, steps.asked.all_at_target());
+    let mut staying =
+        BTreeSet::from_iter(newest_positions(&*leg.target_state().await?, id).map(|((topic, _), _)| topic));
+    let at_target = leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(target, &error))?;
+    staying.retain(|topic| {
+        selection.moves(topic)
+            && !moved.contains(topic)
+            && at_target.topics.contains_key(&leg.remote_topic(topic))
+    });
+    let at_source = leg.source.metadata().await;
+    match staying.first().filter(|_| !staying.iter().any(|topic| at_source.topics.contains_key(topic))) {
+        None => Ok(()),
+        Some(topic) => Err(NotDone::lasting(format!(
+            "{source} has also lost the topics whose clients have not moved, such as {topic}. To keep them, first run \
+             `strait move {id} --to {target} --accept-loss`; if they are obsolete, delete their copies at {target}"
+        ))),
+    }
 }
 
 /// The warning of a dry run.
