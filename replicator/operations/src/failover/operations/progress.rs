@@ -12,6 +12,7 @@ use strait_replicator_core::copy::OtherWriters;
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::cluster_id::stored_id;
@@ -239,6 +240,20 @@ impl Leg {
                 .map_err(|error| self.source_failed(&error))?;
             topics.retain(|topic| !unused.contains(topic));
         }
+        self.without_copies_of_target(topics).await
+    }
+
+    /// Leaves out the topics that are copies of other topics of the target, as after a change of `rename`. The flow does not copy them.
+    async fn without_copies_of_target(&self, mut topics: Vec<String>) -> Result<Vec<String>, NotDone> {
+        let at_target = self.target.metadata().await;
+        if topics.iter().all(|topic| at_target.topics.contains_key(&self.remote_topic(topic))) {
+            return Ok(topics);
+        }
+        let (origins, target_id) = (
+            TopicOrigins::of_state(&*self.source_state().await?),
+            stored_id(&self.target).await.unwrap_or_default(),
+        );
+        topics.retain(|topic| origins.original_at(&target_id, topic, &self.remote_topic(topic)).is_none());
         Ok(topics)
     }
 
