@@ -43,11 +43,16 @@ impl MapAnswers {
         Self { own, opposite, following: None, preceding: None, own_end: None, is_own_copy: false }
     }
 
-    /// Whether the group's next record is a copy, or the group stands between the copies of two adjacent records, as at a marker.
+    /// Whether the group's next record is a copy.
     fn is_at_copy(&self) -> bool {
-        let behind_preceding = self.preceding.and_then(Translated::exact).map(|original| original + 1);
         self.following.and_then(Translated::offset) > self.opposite.offset()
-            || behind_preceding == self.opposite.offset()
+    }
+
+    /// The offset behind the original, if the group stands between two copies, as at a marker. Whatever follows the first copy has reached
+    /// the target after its original.
+    fn between_copies(&self) -> Option<i64> {
+        let original = self.preceding?.exact()?;
+        (original < self.opposite.exact()?).then_some(original + 1)
     }
 
     /// If the flow has copied nothing since clients came back, its map ends before all that they wrote at the target. A group that has read
@@ -83,7 +88,10 @@ impl TargetRecords {
                 Translated::Exact(meanwhile)
             }
             Ok(Landing::NotYetCopied { meanwhile }) => Translated::NotYetCopied(meanwhile),
-            Ok(Landing::Unknown) => own,
+            Ok(Landing::Unknown) => answers
+                .between_copies()
+                .filter(|_| own == Translated::NoMapping)
+                .map_or(own, Translated::Exact),
             Err(_) => Translated::NoMapping,
         }
     }
@@ -170,7 +178,7 @@ mod tests {
         use Translated::{Exact, NoMapping};
         let moved = TargetRecords { have_clients_moved: true, ..TargetRecords::default() };
         for (preceding, following, expected) in
-            [(5, 6, Exact(5)), (4, 5, Exact(5)), (5, 5, NoMapping), (2, 5, NoMapping)]
+            [(5, 6, Exact(5)), (4, 5, Exact(5)), (5, 5, NoMapping), (2, 5, Exact(3))]
         {
             let answers = MapAnswers {
                 preceding: Some(Exact(preceding)),
