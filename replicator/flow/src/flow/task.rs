@@ -224,7 +224,7 @@ impl Running {
         shutdown: &mut watch::Receiver<bool>,
     ) -> CopyTaskEnd {
         let (planner, live, shard) = (self.planner, self.live, self.shard.clone());
-        let (followed, newest) = (live.subscribe(), settings.clone());
+        let (followed, newest, changes) = (live.subscribe(), settings.clone(), settings.clone());
         let plan = async move {
             tokio::select! {
                 () = planner.run() => {}
@@ -243,7 +243,7 @@ impl Running {
         let mut end = tokio::select! {
             end = &mut copy => end,
             // Fenced: the copy task sees it by its lease and ends without a drain.
-            () = ownership.keep() => copy.await,
+            () = ownership.keep(changes) => copy.await,
         };
         // An instance that takes over fences our transactions too, which may be seen first.
         if end == CopyTaskEnd::MustReload && ownership.is_fenced().await {

@@ -20,6 +20,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
 use super::notes;
+use super::settings::FlowSettings;
 use crate::state_topic::{Isolation, PublishedIds, StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, Subject};
 use liveness::OwnerLiveness;
@@ -224,7 +225,7 @@ impl Ownership {
     }
 
     /// Keeps the lease valid until another instance has taken the part over.
-    pub(super) async fn keep(&mut self) {
+    pub(super) async fn keep(&mut self, mut settings: watch::Receiver<FlowSettings>) {
         let mut lease = self.lease();
         let mut tried_at = Instant::now();
         loop {
@@ -233,7 +234,12 @@ impl Ownership {
             let pause = if self.renews { TERMS.renewal_interval } else { TERMS.renewal_interval + TURN };
             tokio::select! {
                 () = tokio::time::sleep_until(last + pause) => {}
-                _ = lease.wait_for(|lease| lease.is_fenced()) => return,
+                () = async { drop(lease.wait_for(|lease| lease.is_fenced()).await) } => return,
+                // A target that loses its state gets back what the last renewal has read, which must not undo a change.
+                Ok(()) = settings.changed() => {
+                    self.renew(Instant::now()).await;
+                    continue;
+                }
             }
             self.renews = lease.borrow().verified_at() <= last;
             if self.renews {
