@@ -117,6 +117,11 @@ impl StoredAcl {
         Self { resource_type, resource_name, pattern_type, principal, host, operation, permission }
     }
 
+    /// The name of its resource, if that is a topic.
+    pub(super) fn topic(&self) -> Option<&str> {
+        (self.resource_type == TOPIC).then_some(&self.resource_name)
+    }
+
     pub(super) fn acl(self) -> Acl {
         let Self { resource_type, resource_name, pattern_type, principal, host, operation, permission } =
             self;

@@ -149,13 +149,18 @@ impl Steps {
             true => None,
             false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok).flatten(),
         };
-        let (permissions, needs) = match read {
+        let (permissions, mut needs) = match read {
             Some(read) => read,
             None => (
                 control.document(&self.id, WITHHELD)?.unwrap_or_default(),
                 control.document(&self.id, FOR_TARGET)?.unwrap_or_default(),
             ),
         };
+        if self.asked.is_partial() {
+            // The ACLs for a rebuilt cluster would also open the topics that stay.
+            let moving = BTreeSet::from_iter(self.topics_at(Side::Target).await?);
+            needs.acls.retain(|acl| acl.topic().is_none_or(|topic| moving.contains(topic)));
+        }
         // A superseded failback may have closed the target for topics that the stored permissions do not cover.
         let revoked = self
             .asked
