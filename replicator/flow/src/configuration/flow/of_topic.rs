@@ -35,6 +35,11 @@ impl Flow {
         self.loss_policies(topic).on_retention_gap == OnLoss::Stop
     }
 
+    /// Whether the topic's partitions wait for a person when it was deleted and created again.
+    pub fn stops_at_recreation(&self, topic: &str) -> bool {
+        self.loss_policies(topic).on_recreated == OnLoss::Stop
+    }
+
     pub(crate) fn loss_policies(&self, topic: &str) -> LossPolicies {
         let of_topic = |setting: fn(&TopicSettings) -> Option<OnLoss>| self.of_topic(topic, setting);
         LossPolicies {

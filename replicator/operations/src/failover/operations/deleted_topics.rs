@@ -13,7 +13,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, ends_at, newest_positions, selection_of};
+use super::progress::{Leg, ends_at, has_topic, newest_positions, position_at, selection_of};
 use super::steps::Steps;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
@@ -197,6 +197,40 @@ pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
             partition,
         });
     leg.write_state(Vec::new(), &Vec::from_iter(keys)).await
+}
+
+/// Moves a held flow to the start of those `places` whose topic was created again since it last ran. The flow would do that itself, but would
+/// then take the ranges that an operation has entered into its ledger for those of the earlier topic.
+pub(super) async fn begin_recreated(
+    context: &FailoverContext,
+    leg: &Leg,
+    places: BTreeSet<&Place>,
+) -> Result<(), NotDone> {
+    let (flow, at_source, mut outdated) = (&leg.flow, leg.source.metadata().await, leg.stored().await?);
+    outdated.retain(|place @ (topic, _), position| {
+        places.contains(place)
+            && !has_topic(&at_source, topic, position.source_topic_id)
+            && !flow.stops_at_recreation(topic)
+            && !flow.keeps_offsets(topic)
+    });
+    if outdated.is_empty() {
+        return Ok(());
+    }
+    let remote_topics =
+        Vec::from_iter(BTreeSet::from_iter(outdated.keys().map(|(topic, _)| leg.remote_topic(topic))));
+    leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+    let ends = ends_at(&leg.target, &flow.target, &remote_topics, IsolationLevel::ReadUncommitted).await?;
+    let (mut losses, mut positions) = (Vec::new(), Vec::new());
+    for (place, earlier) in outdated {
+        if let Some((topic, end)) =
+            at_source.topics.get(&place.0).zip(ends.get(&(leg.remote_topic(&place.0), place.1)))
+        {
+            losses.push((place.clone(), earlier.source_offset, -1));
+            positions.push((place, position_at(topic.id, 0, *end).replacing(Some(&earlier))));
+        }
+    }
+    leg.report_losses(context, StateName::Recreated, losses).await?;
+    leg.store_positions(positions).await
 }
 
 /// The source's partitions whose topic was created again according to the flow's ledger, and which have not been truncated since.

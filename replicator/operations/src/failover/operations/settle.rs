@@ -12,6 +12,7 @@ use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 
+use super::deleted_topics::begin_recreated;
 use super::export::export;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
@@ -213,6 +214,20 @@ pub(super) async fn skip_unsent(
             )
         }
     };
+    // A promote relies on the count of an earlier reverse, and a switch point on its topic id. Either may describe an earlier topic.
+    let listed = leg.source.metadata().await;
+    let is_of_present_topic = |(topic, _): &&Place| {
+        let ids = opened.topic_id(topic).zip(listed.topics.get(topic));
+        resting.is_settled
+            || steps.asked.kind != OperationKind::Promote
+                && ids.is_some_and(|(id, topic)| *id == topic.id.to_string())
+    };
+    begin_recreated(
+        &steps.context,
+        leg,
+        unsent.iter().map(|(place, ..)| place).filter(is_of_present_topic).collect(),
+    )
+    .await?;
     let leaves_all_out = matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
         || steps.gets_anonymous_copies(leg);
     if leaves_all_out && (resting.is_settled || steps.asked.kind == OperationKind::Promote) {
