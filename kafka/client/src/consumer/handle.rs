@@ -245,12 +245,23 @@ impl Consumer {
     pub async fn close(mut self, within: Duration) -> Result<(), ConsumerError> {
         let deadline = Instant::now() + within;
         let committed = match self.config.commits_automatically() && self.subscriptions.is_group_managed() {
-            true => timeout(within, self.commit()).await.unwrap_or(Ok(())),
+            true => timeout(within, self.commit_last_offsets()).await.unwrap_or(Ok(())),
             false => Ok(()),
         };
         let rest = deadline.saturating_duration_since(Instant::now());
         let _ = timeout(rest, self.leave("the consumer is being closed")).await;
         committed
+    }
+
+    /// A cooperative member keeps its partitions while it joins, and no later `poll` would repeat a commit that the rebalance has refused.
+    async fn commit_last_offsets(&mut self) -> Result<(), ConsumerError> {
+        match self.commit().await {
+            Err(ConsumerError::RebalanceInProgress) if self.flags.joining.is_some() => {
+                self.finish_join().await;
+                self.commit().await
+            }
+            outcome => outcome,
+        }
     }
 
     async fn leave(&mut self, reason: &str) {

@@ -68,6 +68,15 @@ impl Consumer {
         }
     }
 
+    /// Waits for the assignment of the join that is in progress, and applies it.
+    pub(super) async fn finish_join(&mut self) {
+        while self.flags.joining.is_some()
+            && let Some(event) = self.events.join_next().await
+        {
+            self.on_event(event.ok());
+        }
+    }
+
     /// An aborted task has no event.
     fn on_event(&mut self, event: Option<Event>) {
         match event {

@@ -39,6 +39,12 @@ pub(crate) struct MemberState {
 }
 
 impl MemberState {
+    /// Whether the member is joining the generation after this one, or has joined it. The coordinator then refuses this generation,
+    /// although the member still belongs to the group.
+    pub(super) fn is_rebalancing_from(&self, generation: i32) -> bool {
+        self.generation >= 0 && (!self.joined || self.generation != generation)
+    }
+
     /// The member was removed, or has left.
     pub(crate) fn reset(&mut self, forget_id: bool) {
         self.lost |= self.generation >= 0;
@@ -235,5 +241,30 @@ impl Group {
         let mut state = self.state();
         (state.generation, state.member_id, state.joined) = (generation, member_id, true);
         (state.lost, state.last_heartbeat) = (false, Instant::now());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_that_joins_again_was_not_removed() {
+        let now = Instant::now();
+        for (generation, joined, expected) in
+            [(3, true, false), (3, false, true), (4, true, true), (-1, false, false)]
+        {
+            let state = MemberState {
+                generation,
+                member_id: "member".to_owned(),
+                joined,
+                rejoin: None,
+                lost: false,
+                fatal: None,
+                last_poll: now,
+                last_heartbeat: now,
+            };
+            assert_eq!(state.is_rebalancing_from(3), expected, "{state:?}");
+        }
     }
 }

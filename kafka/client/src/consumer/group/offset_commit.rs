@@ -86,14 +86,17 @@ impl Group {
             let Err(error) = outcome else { return Ok(()) };
             let has_time = job.deadline.is_some_and(|deadline| Instant::now() < deadline);
             if !has_time || !is_retriable(&error) || !attempts.pause().await {
-                return Err(self.on_failed_commit(error));
+                return Err(self.on_failed_commit(error, job.member.generation_id));
             }
         }
     }
 
-    fn on_failed_commit(&self, error: ClientError) -> ConsumerError {
+    fn on_failed_commit(&self, error: ClientError, generation: i32) -> ConsumerError {
         let ClientError::Broker { error, .. } = error else { return error.into() };
         match error.code {
+            ErrorCode::ILLEGAL_GENERATION if self.state().is_rebalancing_from(generation) => {
+                ConsumerError::RebalanceInProgress
+            }
             ErrorCode::UNKNOWN_MEMBER_ID => {
                 self.state().reset_and_rejoin("encountered UNKNOWN_MEMBER_ID", true);
                 ConsumerError::CommitFailed
