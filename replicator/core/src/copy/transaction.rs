@@ -154,6 +154,10 @@ pub struct TransactionCycle {
     needs_new_epoch: bool,
     /// See [`Self::on_unanswered_addition`].
     has_unanswered_addition: bool,
+    /// See [`Self::doubt`]. They become `checked` when the request for the next epoch is sent.
+    doubted: BTreeSet<usize>,
+    /// The doubted partitions, until such a request has succeeded.
+    checked: BTreeSet<usize>,
     /// Counts the records that the transactional producer wrote to the state topic in its epoch.
     state_records: i64,
 }
@@ -204,6 +208,18 @@ impl TransactionCycle {
         self.has_unanswered_addition = true;
     }
 
+    /// A remote partition may have lost the marker of an earlier transaction, about whose records its next marker would then decide. So
+    /// no partition joins before the next epoch, which is requested as soon as no transaction is open.
+    pub fn doubt(&mut self, index: usize) {
+        self.doubted.insert(index);
+        self.needs_new_epoch = true;
+    }
+
+    /// The partitions in which the caller must write lost markers again before it answers [`TransactionRequest::Initialize`].
+    pub fn doubted(&self) -> impl Iterator<Item = usize> {
+        self.checked.iter().copied()
+    }
+
     /// The request to send now. The caller must hold a valid lease.
     pub fn poll(
         &mut self,
@@ -213,7 +229,9 @@ impl TransactionCycle {
     ) -> Option<TransactionRequest> {
         match self.phase {
             Phase::Idle if !self.deferred.is_empty() => self.wanting.append(&mut self.deferred),
-            Phase::Idle if self.has_unanswered_addition && !conditions.is_stopping => {
+            Phase::Idle
+                if (self.has_unanswered_addition || !self.doubted.is_empty()) && !conditions.is_stopping =>
+            {
                 return Some(self.initialize());
             }
             Phase::Idle if self.wanting.is_empty() || conditions.is_stopping => return None,
@@ -290,6 +308,7 @@ impl TransactionCycle {
     fn initialize(&mut self) -> TransactionRequest {
         (self.phase, self.identity, self.needs_new_epoch) = (Phase::Initializing, None, false);
         self.has_unanswered_addition = false;
+        self.checked.append(&mut self.doubted);
         TransactionRequest::Initialize
     }
 
@@ -349,6 +368,7 @@ impl TransactionCycle {
             TransactionEvent::Initialized(identity) => {
                 replicators(partitions).for_each(PartitionReplicator::on_transactional_identity);
                 (self.identity, self.state_records, self.phase) = (Some(identity), 0, Phase::Idle);
+                self.checked.clear();
                 return TransactionEffect::AllChanged;
             }
             TransactionEvent::InitializationFailed(cause) => {

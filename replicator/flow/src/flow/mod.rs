@@ -14,8 +14,6 @@ mod copy;
 mod copy_end;
 // Consumer groups: translated, published, committed at the target.
 mod groups;
-// Transactions whose markers the target has lost.
-mod hanging_transactions;
 // Copied topics that the source no longer lets Strait describe.
 mod hidden_topics;
 // A source that has lost all its records.

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use strait_client::Cluster;
 use strait_replicator_core::copy::{
-    FlowProducers, Position, Restored, StartStep, StartUp, StoredLoss, TransactionalId,
+    FlowProducers, Identity, Position, Restored, StartStep, StartUp, StoredLoss, TransactionalId,
 };
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
@@ -13,8 +14,8 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, warn};
 
 use super::acls::MadeAcls;
+use super::copy::lost_markers::{CopiedUntil, OpenTransactions};
 use super::copy::{Coordinator, Fencing};
-use super::hanging_transactions;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, publish_producer_id};
 use crate::configuration::Flow;
@@ -64,9 +65,7 @@ pub(super) async fn load(
             Fencing::Failed(id) => unfenced.push(id),
         }
     }
-    if let Err(error) = hanging_transactions::end(&ends.target, &fenced, &positions).await {
-        warn!(flow = %flow.id(), error, "failed to check whether the target has lost transaction markers; if it has lost records, run `strait flow restart` when it answers again");
-    }
+    write_lost_markers(&ends.target, &flow.id(), &fenced, &positions).await;
     let remote_topics = if shard.is_first() { recorded } else { BTreeMap::new() };
     Ok(Loaded {
         producers,
@@ -80,6 +79,27 @@ pub(super) async fn load(
         unfenced,
         writers: view.into_producers(),
     })
+}
+
+/// Ends the transactions of the `fenced` identities that are still open in a remote partition.
+async fn write_lost_markers(
+    target: &Cluster,
+    flow: &str,
+    fenced: &[(Coordinator, Identity)],
+    positions: &BTreeMap<TopicPartition, Position>,
+) {
+    if fenced.is_empty() {
+        return;
+    }
+    let copied_until = CopiedUntil::from_iter(positions.iter().filter_map(|(name, position)| {
+        Some(((position.remote_topic.as_deref()?.to_owned(), name.partition), position.target_offset))
+    }));
+    let open = OpenTransactions::find(target, flow, copied_until).await;
+    for (coordinator, identity) in fenced {
+        if let Err(error) = open.end(coordinator, *identity).await {
+            warn!(flow, %error, "failed to write transaction markers that the target has lost; run `strait flow restart` when it answers again");
+        }
+    }
 }
 
 /// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic, and what has become of

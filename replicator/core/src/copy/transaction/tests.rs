@@ -130,6 +130,24 @@ fn an_unanswered_addition_is_fenced_right_after_the_commit() {
 }
 
 #[test]
+fn a_doubted_partition_is_checked_with_the_next_epoch_that_succeeds() {
+    let mut shard = Shard::open();
+    shard.cycle.doubt(1);
+    assert_eq!(shard.commit(), [(0, 110)]);
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    shard.on(TransactionEvent::InitializationFailed(PartitionState::Waiting));
+    assert!(shard.poll().is_none());
+
+    shard.cycle.want(1);
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    shard.cycle.doubt(0);
+    assert_eq!(Vec::from_iter(shard.cycle.doubted()), [1]);
+    shard.on(TransactionEvent::Initialized(TRANSACTIONAL));
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    assert_eq!(Vec::from_iter(shard.cycle.doubted()), [0]);
+}
+
+#[test]
 fn after_a_partition_was_removed_none_joins_before_the_next_epoch() {
     let mut shard = Shard::open();
     shard.cycle.on_removed(&shard.partitions[1]);

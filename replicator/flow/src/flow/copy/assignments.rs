@@ -101,6 +101,9 @@ impl CopyTask {
         let has_new_settings = copied.assignment.differs_in_settings(&assignment);
         copied.update(assignment, flow);
         self.apply_offset_rules(index);
+        if moved || has_new_epoch {
+            self.doubt_markers(index);
+        }
         if moved {
             self.with_partition(index, |copied| copied.replicator.reset(now_ms));
         } else if has_new_settings && self.retry_refused_partition(index) {

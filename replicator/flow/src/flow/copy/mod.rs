@@ -128,6 +128,7 @@ pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
 pub use transaction::coordinator::offers_transactions;
 pub(super) use transaction::coordinator::{Coordinator, Fencing};
+pub(super) use transaction::lost_markers;
 
 use open_transactions::OpenTransaction;
 use status::{Shown, Totals};

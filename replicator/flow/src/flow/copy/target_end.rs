@@ -101,6 +101,7 @@ impl CopyTask {
     pub(super) fn on_target_returned(&mut self, id: i32) {
         for index in 0..self.copied.len() {
             if self.copied[index].as_ref().is_some_and(|copied| copied.assignment.target.leader == id) {
+                self.doubt_markers(index);
                 self.read_end_unless_writing(index);
             }
         }

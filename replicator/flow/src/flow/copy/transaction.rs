@@ -3,6 +3,8 @@
 
 // The requests about one transactional id.
 pub(super) mod coordinator;
+// Transactions whose markers the target has lost.
+pub(in crate::flow) mod lost_markers;
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -20,6 +22,7 @@ use super::{CopyContext, CopyTask, Event};
 use crate::configuration::Delivery;
 use crate::state_topic::{STATE_PARTITION, StateError};
 use coordinator::{Coordinator, TransactionError, offers_transactions};
+use lost_markers::{CopiedUntil, OpenTransactions};
 
 /// Ticks between two looks at the transactional ids that are blocked.
 const BLOCKED_TICKS: u64 = 20;
@@ -128,9 +131,26 @@ impl CopyTask {
             let id = TransactionalId { shard: self.context.shard.clone(), spare };
             self.transaction_client.coordinator = Rc::new(coordinator_of(&self.context, id));
         }
+        let doubted = CopiedUntil::from_iter(self.transaction.doubted().filter_map(|index| {
+            let copied = self.copied.get(index)?.as_ref()?;
+            let remote = (copied.assignment.target.topic.clone(), copied.assignment.name.partition);
+            Some((remote, copied.replicator.position().target_offset))
+        }));
+        let (target, flow) = (self.context.target.clone(), self.context.flow.id());
         self.send_to_coordinator(|coordinator| async move {
-            TransactionAnswer::Initialized(coordinator.initialize().await)
+            let initialized = async {
+                let identity = coordinator.initialize().await?;
+                OpenTransactions::find(&target, &flow, doubted).await.end(&coordinator, identity).await
+            };
+            TransactionAnswer::Initialized(initialized.await)
         });
+    }
+
+    /// A remote partition has a new leader, or its leader was away, so it may have lost the marker of a transaction.
+    pub(super) fn doubt_markers(&mut self, index: usize) {
+        if self.context.identities.transactional().is_some() {
+            self.transaction.doubt(index);
+        }
     }
 
     fn fence_predecessor(&mut self) {
