@@ -176,10 +176,8 @@ pub(super) async fn confirmed(
     leg: &Leg,
     opposite: Direction,
 ) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
-    if steps.asked.kind == OperationKind::Failback
-        && opposite == Direction::Back
-        && steps.gets_anonymous_copies(leg)
-    {
+    let has_run = steps.asked.kind == OperationKind::Failback || is_copying_back(steps, leg);
+    if has_run && opposite == Direction::Back && steps.gets_anonymous_copies(leg) {
         return of_anonymous_copies(steps, leg).await;
     }
     if stored(&steps.context, leg).is_empty() {
@@ -218,11 +216,15 @@ pub(super) async fn confirmed(
     Ok(found)
 }
 
-/// The same for an opposite flow that copies without a producer id.
+fn is_copying_back(steps: &Steps, leg: &Leg) -> bool {
+    steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|flow| !flow.paused)
+}
+
+/// Like [`confirmed`], for an opposite flow that copies without a producer id.
 async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
     let (copies, map) =
         (&steps.leg(Direction::Back).await?.stored().await?, &steps.offset_map(Direction::Back).await?);
-    let is_growing = steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|flow| !flow.paused);
+    let is_growing = is_copying_back(steps, leg);
     let (positions, places) = (&leg.stored().await?, places_of(&leg.source, &leg.topics().await?).await);
     let starts = starts_at(&leg.source, &leg.flow.source, &places).await?;
     let log_ends = &leg.ends_to_copy().await?;

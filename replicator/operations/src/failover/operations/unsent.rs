@@ -37,14 +37,13 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let late_batches = rule_out_late_batches(leg, stopped_at_ms.unwrap_or(0)).await;
     let repair = steps.find_damage(leg, findings).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
-    let mut returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
+    let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
     let copied = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
     let stretches =
         stretches::account(steps, leg, (&starts, &ends), copied, repair.as_ref(), findings).await?;
     let has_expired = stretches.values().any(|one| one.gone.is_some());
     let positions = Offsets::from_iter(stretches.into_iter().map(|(place, one)| (place, one.unsent_from)));
 
-    returned.extend(anonymous_copies(steps, leg, &ends));
     let mut begun = positions.clone();
     begun.retain(|place, from| {
         returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
@@ -104,22 +103,6 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
-}
-
-/// The offsets that the opposite flow has written since the last reverse, if no producer id shows that. They follow the records that the
-/// reverse has counted. Only a repeated reverse needs this, because a failback finds the copies by the offset map.
-fn anonymous_copies(steps: &Steps, leg: &Leg, ends: &Offsets) -> BTreeMap<Place, Range<i64>> {
-    let opposite = steps.context.applied_flow(&leg.flow.reversed().id());
-    let is_writing = steps.asked.kind == OperationKind::Reverse
-        && steps.gets_anonymous_copies(leg)
-        && opposite.is_some_and(|flow| !flow.paused);
-    let earlier = is_writing.then(|| waiting::last_count(&steps.context, &steps.id)?.findings.unsent);
-    let Some(earlier) = earlier.flatten() else { return BTreeMap::new() };
-    let counted_until =
-        Offsets::from_iter(earlier.into_iter().map(|one| ((one.topic, one.partition), one.last_offset + 1)));
-    ends.iter()
-        .map(|(place, end)| (place.clone(), counted_until.get(place).copied().unwrap_or(0)..*end))
-        .collect()
 }
 
 /// Names the partitions in which records of third clusters follow these offsets. They wait for the flow, and for no decision.
