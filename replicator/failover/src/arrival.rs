@@ -15,7 +15,7 @@ pub struct Arrival {
     /// Its counterpart at the side that groups leave was deleted and created again.
     pub is_counterpart_recreated: bool,
     /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them.
-    pub was_counterpart_short: bool,
+    pub was_counterpart_incomplete: bool,
     /// Where it ends without the records that clients have written since they began to arrive.
     pub end: Option<i64>,
 }
@@ -32,7 +32,7 @@ impl Arrival {
     pub fn judged(self, landing: Landing) -> Landing {
         match landing {
             Landing::At { offset, repeats: Repeats::Nothing | Repeats::Copies(_) }
-                if self.was_counterpart_short =>
+                if self.was_counterpart_incomplete =>
             {
                 Landing::At { offset, repeats: Repeats::Unknown }
             }
@@ -83,14 +83,14 @@ mod tests {
     #[test]
     fn repeats_are_unknown_if_the_side_that_groups_leave_had_lost_copies() {
         let at = |repeats| Landing::At { offset: 4, repeats };
-        for (was_counterpart_short, repeats, expected) in [
+        for (was_counterpart_incomplete, repeats, expected) in [
             (false, Repeats::Nothing, Repeats::Nothing),
             (true, Repeats::Nothing, Repeats::Unknown),
             (true, Repeats::Copies(4..6), Repeats::Unknown),
             (true, Repeats::Originals(4..6), Repeats::Originals(4..6)),
         ] {
             assert_eq!(
-                Arrival { was_counterpart_short, ..Arrival::default() }.judged(at(repeats)),
+                Arrival { was_counterpart_incomplete, ..Arrival::default() }.judged(at(repeats)),
                 at(expected)
             );
         }

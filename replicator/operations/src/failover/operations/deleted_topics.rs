@@ -92,7 +92,7 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
 
 /// Fails if a source that has lost its data also lacks all topics whose clients have not moved. Once it had other topics again, these would
 /// look deleted: their copies would lose their ACLs, and no move would restore them.
-pub(super) async fn check_none_stranded(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
+pub(super) async fn check_staying_topics_exist(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
     let (id, Flow { source, target, .. }) = (&steps.id, &leg.flow);
     let (selection, moved) = (selection_of(&steps.configured_flow()?)?, steps.asked.all_at_target());
     let mut staying =
@@ -206,6 +206,9 @@ pub(super) async fn begin_recreated(
     leg: &Leg,
     places: BTreeSet<&Place>,
 ) -> Result<(), NotDone> {
+    if places.is_empty() {
+        return Ok(());
+    }
     let (flow, at_source, mut outdated) = (&leg.flow, leg.source.metadata().await, leg.stored().await?);
     outdated.retain(|place @ (topic, _), position| {
         places.contains(place)

@@ -76,7 +76,7 @@ impl Steps {
             findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
         }
         if is_rebuilt && self.asked.all_at_target() != TopicSet::ALL {
-            deleted_topics::check_none_stranded(self, leg).await?;
+            deleted_topics::check_staying_topics_exist(self, leg).await?;
         }
         let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
             return Ok(None);

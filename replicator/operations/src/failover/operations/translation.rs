@@ -90,7 +90,7 @@ impl Translation {
         facts.lost_from = self.lost_from(&self.arrival(place));
         facts.is_counterpart_recreated = self.recreated.contains(&place.0);
         let is_filtered = || self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
-        facts.was_counterpart_short = self
+        facts.was_counterpart_incomplete = self
             .switch_point
             .as_ref()
             .is_some_and(|point| point.short_end(place).is_some() || point.is_unplanned && is_filtered());
