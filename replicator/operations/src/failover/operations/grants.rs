@@ -82,6 +82,18 @@ impl WritePermission {
     }
 }
 
+/// The ACLs of these permissions. If only `some_topics` move, they become literal, because a prefix would also open the topics that stay.
+fn for_topics(
+    permissions: Vec<WritePermission>,
+    some_topics: Option<BTreeSet<String>>,
+) -> BTreeSet<TopicAcl> {
+    let acls = permissions.into_iter().map(WritePermission::acl).collect();
+    match some_topics {
+        Some(topics) => permissions::restated(&acls, topics.iter().zip(&topics)),
+        None => acls,
+    }
+}
+
 /// What applications need at the side that opens.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Needs {
@@ -156,9 +168,9 @@ impl Steps {
                 control.document(&self.id, FOR_TARGET)?.unwrap_or_default(),
             ),
         };
-        if self.asked.is_partial() {
+        let some_topics = self.some_topics().await?;
+        if let Some(moving) = &some_topics {
             // The ACLs for a rebuilt cluster would also open the topics that stay.
-            let moving = BTreeSet::from_iter(self.topics_at(Side::Target).await?);
             needs.acls.retain(|acl| acl.topic().is_none_or(|topic| moving.contains(topic)));
         }
         // A superseded failback may have closed the target for topics that the stored permissions do not cover.
@@ -168,7 +180,7 @@ impl Steps {
             .as_ref()
             .filter(|before| before.id.ends_with(OperationKind::Failback.as_str()))
             .map(|before| self.revoked_by(&before.id));
-        Ok((&self.for_moving_topics(permissions).await? | &revoked.transpose()?.unwrap_or_default(), needs))
+        Ok((&for_topics(permissions, some_topics) | &revoked.transpose()?.unwrap_or_default(), needs))
     }
 
     /// If a failover replaces a failback or a reverse before clients have left the target, returns the Write permissions which that
@@ -182,17 +194,12 @@ impl Steps {
         (was_opened && self.have_groups_arrived()?).then(|| self.revoked_by(interrupted)).transpose()
     }
 
-    async fn for_moving_topics(
-        &self,
-        permissions: Vec<WritePermission>,
-    ) -> Result<BTreeSet<TopicAcl>, NotDone> {
-        let permissions = permissions.into_iter().map(WritePermission::acl).collect();
+    /// The names of the moving topics at the side that opens, if other topics stay.
+    async fn some_topics(&self) -> Result<Option<BTreeSet<String>>, NotDone> {
         if !self.asked.is_partial() {
-            return Ok(permissions);
+            return Ok(None);
         }
-        // A prefix would also open the topics that stay.
-        let topics = self.topics_at(self.asked.kind.leaves().other()).await?;
-        Ok(permissions::restated(&permissions, topics.iter().zip(&topics)))
+        Ok(Some(BTreeSet::from_iter(self.topics_at(self.asked.kind.leaves().other()).await?)))
     }
 
     /// The Write permissions that this operation has removed at the side that clients were to leave. An abort creates them again.
@@ -237,7 +244,7 @@ impl Steps {
                 needs
             }
         };
-        Ok((self.for_moving_topics(needs.write_permissions.clone()).await?, needs))
+        Ok((for_topics(needs.write_permissions.clone(), self.some_topics().await?), needs))
     }
 
     /// Leaves out Strait's own topic ACLs, which say nothing about whether a topic has a producer.
