@@ -66,6 +66,17 @@ impl AclChanges {
     }
 }
 
+/// The permissions of `left` that `opened` lacks. Each pair of `names` has a topic's name in `left` and its name in `opened`.
+pub fn lacking<'a>(
+    left: &BTreeSet<TopicAcl>,
+    opened: &BTreeSet<TopicAcl>,
+    names: impl IntoIterator<Item = (&'a String, &'a String)>,
+) -> BTreeSet<TopicAcl> {
+    let mut lacking = restated(left, names);
+    lacking.retain(|acl| !is_covered(opened, acl));
+    lacking
+}
+
 /// Whether one of the ACLs has the effect of a literal one.
 fn is_covered(acls: &BTreeSet<TopicAcl>, literal: &TopicAcl) -> bool {
     acls.contains(literal)
@@ -100,6 +111,19 @@ mod tests {
             })
         };
         text.split(", ").filter_map(acl).collect()
+    }
+
+    #[test]
+    fn a_permission_is_lacking_unless_an_acl_has_its_effect() {
+        let names = BTreeMap::from([("east.orders".to_owned(), "orders".to_owned())]);
+        for (left, opened, expected) in [
+            ("a write east.orders", "a write orders", ""),
+            ("a write east.orders", "a all o*", ""),
+            ("a write east.*", "a read orders, b write orders", "a write orders"),
+            ("a write other", "", ""),
+        ] {
+            assert_eq!(lacking(&acls(left), &acls(opened), &names), acls(expected), "{left} to {opened}");
+        }
     }
 
     #[test]

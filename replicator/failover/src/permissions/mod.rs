@@ -15,7 +15,7 @@ use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permissio
 
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 use by_pattern::ByPattern;
-pub use changes::{AclChanges, Reconciliation};
+pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
 
 /// How a side's topics are closed for writes.

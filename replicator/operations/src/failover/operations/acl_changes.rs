@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{OperationKind, Side};
-use strait_failover::permissions::{AclChanges, ClusterAcls, Reconciliation};
+use strait_failover::permissions::{self, AclChanges, ClusterAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
@@ -260,14 +260,14 @@ fn changes(steps: &Steps) -> Result<Option<AclChanges>, NotDone> {
 /// What the side that opens needs in order to follow these changes. `present` must not have the ACLs with which the side was closed.
 pub(super) async fn reconcile(
     steps: &Steps,
-    alias: &str,
+    (alias, topics): (&str, &[String]),
     present: &ClusterAcls,
     findings: &mut Findings,
 ) -> Result<Reconciliation, NotDone> {
     let Some(mut changes) = changes(steps)? else { return Ok(Reconciliation::default()) };
     if steps.asked.kind == OperationKind::Failover && steps.asked.is_partial() {
         // The stored changes also cover the topics that stay.
-        let moving = BTreeSet::from_iter(steps.topics_at(Side::Target).await?);
+        let moving = BTreeSet::from_iter(topics);
         for acls in [&mut changes.added, &mut changes.removed] {
             acls.retain(|acl| moving.contains(&acl.topics.name));
         }
@@ -282,4 +282,28 @@ pub(super) async fn reconcile(
         ));
     }
     Ok(found)
+}
+
+/// Names the Write permissions that applications had at the target and lack at the source, to which they have returned. Somebody has
+/// revoked these at the source, for example just before a failover, so granting them again is not Strait's decision.
+pub(super) async fn note_lacking(
+    steps: &Steps,
+    opened: &BTreeSet<TopicAcl>,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let (flow, revoked) = (steps.flow()?, steps.revoked()?);
+    if revoked.is_empty() {
+        return Ok(());
+    }
+    let copied = steps.copied_by(&flow).await?;
+    let lacking =
+        permissions::lacking(&revoked, opened, copied.iter().map(|(topic, remote)| (remote, topic)));
+    if let Some(TopicAcl { topics, principal, operation, .. }) = lacking.first() {
+        findings.note(format!(
+            "applications had permissions at {} that were revoked at {} ({} in all, such as {operation} on {} for {principal}); grant \
+             them again if they are still needed",
+            flow.target, flow.source, lacking.len(), topics.name
+        ));
+    }
+    Ok(())
 }

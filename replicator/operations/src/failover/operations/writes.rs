@@ -78,8 +78,9 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     };
     let mut made = CreatedAcls::open(steps, side).await?;
     present.of_topics.retain(|acl| acl.permission == Permission::Allow || !made.all().contains(acl));
+    let topics = steps.topics_at(side).await?;
     let mut changes = match moves_clients {
-        true => acl_changes::reconcile(steps, alias, &present, findings).await?,
+        true => acl_changes::reconcile(steps, (alias, &topics), &present, findings).await?,
         false => Reconciliation::default(),
     };
     // The permissions for a failover may have been stored before the changes.
@@ -89,7 +90,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
         cluster_acls::sorted(lasting.clone());
     locking.retain(present.lock_out_matcher());
     let wanted = write_permissions.iter().chain(&changes.create).chain(&of_new_topics);
-    let first = FirstAcls::new(steps.topics_at(side).await?, &present.of_topics, wanted);
+    let first = FirstAcls::new(topics, &present.of_topics, wanted);
     let withheld = keep_access(steps, side, &present.of_topics, first, &locking, findings).await?;
     if !withheld.topics.is_empty() && !locking.is_empty() {
         let locking = Vec::from_iter(locking.iter().map(cluster_acls::as_request));
@@ -123,7 +124,11 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
         findings.note(format!("some brokers of {alias} have not confirmed the changed ACLs, and may refuse producers for a moment"));
     }
     if moves_clients {
-        acl_changes::note_arrival(steps, side, &opened | &write_permissions).await?;
+        opened.extend(write_permissions);
+        if side == Side::Source {
+            acl_changes::note_lacking(steps, &opened, findings).await?;
+        }
+        acl_changes::note_arrival(steps, side, opened).await?;
     }
     if side == Side::Target {
         findings.granted_acls = made.all().len();
