@@ -153,6 +153,8 @@ pub(crate) struct TopicFacts {
 pub(crate) struct Right {
     pub(crate) operations: &'static [i8],
     pub(crate) changed_at: Duration,
+    /// It was granted where the user already had it, after a failover that may have missed its revocation at the old side.
+    pub(crate) is_invisible: bool,
 }
 
 /// A group's progress in one topic.
@@ -410,7 +412,7 @@ impl Facts {
         operations: &'static [i8],
         changed_at: Duration,
     ) {
-        self.topic(topic).rights.insert(user, Right { operations, changed_at });
+        self.topic(topic).rights.insert(user, Right { operations, changed_at, is_invisible: false });
     }
 
     pub(crate) fn note_created(&mut self, topic: Topic, now: Duration) {

@@ -52,7 +52,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
         facts.topics.iter().filter(|(_, state)| state.changed_at.is_some() && has_one_writable_side(facts))
     {
         let (site, name) = (state.producers_at, written_name(facts, state.producers_at, topic));
-        for (&user, right) in &state.rights {
+        let is_reported = facts.notes.iter().any(|note| note.contains(&format!("were revoked at {site}")));
+        for (&user, right) in state.rights.iter().filter(|(_, right)| !(right.is_invisible && is_reported)) {
             for (operation, verb) in
                 [(acl::WRITE, "write to"), (acl::READ, "read"), (acl::DELETE, "delete from")]
             {

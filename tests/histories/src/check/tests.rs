@@ -564,3 +564,18 @@ fn only_a_deleted_record_that_has_come_back_may_lie_behind_the_reported_end() {
         assert_eq!(!failures.is_empty(), is_wrong, "{is_deleted} {is_two_way}");
     }
 }
+
+#[test]
+fn a_right_may_be_lacking_only_if_its_grant_was_invisible_and_a_report_says_so() {
+    for (is_invisible, is_reported, expected) in [
+        (true, true, None),
+        (true, false, Some(Symptom::PermissionsChanged)),
+        (false, true, Some(Symptom::PermissionsChanged)),
+    ] {
+        let mut facts = healthy(Topic::Orders);
+        facts.set_right(Topic::Orders, User::App, &[acl::WRITE], Duration::ZERO);
+        facts.topic(Topic::Orders).rights.values_mut().for_each(|right| right.is_invisible = is_invisible);
+        facts.notes.extend(is_reported.then(|| "permissions at west that were revoked at east".to_owned()));
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{is_invisible}, {is_reported}");
+    }
+}

@@ -303,6 +303,13 @@ impl Place {
         if stage.facts().setup.authorizer == Authorizer::None {
             return Ok(());
         }
+        let earlier = stage.facts().topics[&self.topic].rights.get(&user).copied();
+        let is_unknown =
+            stage.facts().has(Circumstance::Failover) && earlier.is_none_or(|right| right.is_invisible);
+        let is_invisible = is_unknown && {
+            let present = self.admin.describe_topic_acls().await?;
+            operations.iter().any(|operation| present.contains(&allow(user, &self.name, *operation)))
+        };
         self.revoke(stage, user).await?;
         let mut acls = Vec::from_iter(operations.iter().map(|operation| allow(user, &self.name, *operation)));
         if stage.facts().setup.authorizer == Authorizer::OpenByDefault && self.site != Site::East {
@@ -317,6 +324,9 @@ impl Place {
         }
         self.admin.create_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
         self.note_right(stage, user, operations);
+        if let Some(right) = stage.facts().topic(self.topic).rights.get_mut(&user) {
+            right.is_invisible = is_invisible;
+        }
         Ok(())
     }
 
