@@ -116,6 +116,7 @@ impl CopyTask {
     }
 
     fn begin(&mut self, assignment: Assignment) -> usize {
+        let was_parked = self.parked.contains_key(&assignment.name);
         let assignment = self.unpark(assignment);
         let index = self.copied.len();
         let (name, topic_id) = (assignment.name.clone(), assignment.source.topic_id);
@@ -131,7 +132,8 @@ impl CopyTask {
         if self.transaction.is_unavailable() {
             copied.without_transactions();
         }
-        let recreated_at = copied.assignment.recreated_at.filter(|_| copied.assignment.held.is_none());
+        let is_held = copied.assignment.held.is_some();
+        let recreated_at = copied.assignment.recreated_at.filter(|_| !is_held);
         if let Some(state) = copied.assignment.held.clone() {
             copied.replicator.hold(state);
         }
@@ -144,6 +146,9 @@ impl CopyTask {
         }
         if let Some(stopped_at) = recreated_at {
             self.apply_loss_rules(index, |rules| rules.on_recreated(stopped_at));
+        } else if was_parked && !is_held {
+            // The partition may have been removed before its last position, or even a jump, was stored.
+            self.publisher.store_position(index, &mut self.copied);
         }
         self.touch(index);
         index
