@@ -291,8 +291,9 @@ pub(crate) struct Facts {
     pub(crate) aware_of_moves: BTreeSet<Site>,
     /// The same at the time of each cluster's last snapshot.
     pub(crate) aware_in_snapshot: BTreeSet<Site>,
-    /// The clusters at which a producer has aborted a transaction after clients had left.
-    pub(crate) aborted_strays: BTreeSet<Site>,
+    /// The clusters that have rightly caused a warning of a split brain without a planned stray write: after clients had left, a producer
+    /// has aborted a transaction there, or one that outlasted a failover has written there.
+    pub(crate) late_writes_at: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
     pub(crate) has_restarted_broker: bool,
     /// A failover came before any flow had seen one of the topics, whose offsets therefore could not jump.
@@ -368,7 +369,7 @@ impl Facts {
             wiped: BTreeSet::new(),
             aware_of_moves: BTreeSet::new(),
             aware_in_snapshot: BTreeSet::new(),
-            aborted_strays: BTreeSet::new(),
+            late_writes_at: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
             has_missed_topic: false,
@@ -540,14 +541,17 @@ impl Facts {
             }
         }
         // Without an authorizer, nothing stops a producer that was already at work when the others failed over.
+        // With one, a source that returns accepts its records until Strait has closed it.
         if record.offset.is_none()
             && record.stay < self.stay
             && self.topics[&record.topic].producers_at != record.log.site
-            && self.setup.authorizer == Authorizer::None
             && self.circumstances.contains(&Circumstance::Failover)
         {
-            record.is_optional = true;
-            self.circumstances.insert(Circumstance::StrayWrite);
+            self.late_writes_at.insert(record.log.site);
+            if self.setup.authorizer == Authorizer::None {
+                record.is_optional = true;
+                self.circumstances.insert(Circumstance::StrayWrite);
+            }
         }
         (record.offset, record.fate) = (Some(offset), fate);
         if fate == Fate::Acknowledged {

@@ -17,7 +17,7 @@ const COPY_TIME: Duration = Duration::from_secs(60);
 fn listed_problem(facts: &Facts) -> Option<String> {
     let mut problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
     let is_true = |message: &str| {
-        facts.aborted_strays.iter().any(|site| message.contains(&format!("have written at {site} since")))
+        facts.late_writes_at.iter().any(|site| message.contains(&format!("have written at {site} since")))
     };
     problems
         .find(|one| !is_true(&one.message) && !["not_ready", "idle_pattern"].contains(&one.code.as_str()))
@@ -43,7 +43,7 @@ fn attention(facts: &Facts) -> Option<String> {
             return Some(format!("{pair} has failed over, and nothing copies back"));
         }
         if flow.is_failed_over()
-            && !facts.aborted_strays.contains(&pair.source)
+            && !facts.late_writes_at.contains(&pair.source)
             && facts.status.active.get(&pair).is_some_and(|active| active.split_brain_at_ms.is_some())
         {
             return Some(format!("{pair} has a split brain"));
@@ -65,7 +65,7 @@ fn attention(facts: &Facts) -> Option<String> {
             };
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)
-                || check.check == "other_writers" && facts.aborted_strays.contains(&pair.target)
+                || check.check == "other_writers" && facts.late_writes_at.contains(&pair.target)
         };
         let failed = readiness
             .checks

@@ -579,3 +579,18 @@ fn a_right_may_be_lacking_only_if_its_grant_was_invisible_and_a_report_says_so()
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{is_invisible}, {is_reported}");
     }
 }
+
+#[test]
+fn only_a_record_that_outlasts_a_failover_explains_a_split_brain() {
+    for (has_failed_over, is_late, is_explained) in
+        [(true, true, true), (false, true, false), (true, false, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        move_clients(&mut facts, Topic::Orders);
+        facts.stay += 1;
+        facts.circumstances.extend(has_failed_over.then_some(Circumstance::Failover));
+        facts.records[2].offset.take_if(|_| is_late);
+        facts.decide(2, 2, Fate::Acknowledged);
+        assert_eq!(facts.late_writes_at.contains(&East), is_explained, "{has_failed_over}, {is_late}");
+    }
+}

@@ -106,7 +106,7 @@ impl Applications {
         let is_failing_over =
             stage.observer.running_move().is_some_and(|running| running.operation == Operation::Failover);
         let (client, is_stray) = (stage.world.client(site, "app"), strayed.is_some() || is_failing_over);
-        stage.facts().aborted_strays.extend((is_stray && write.records == Records::Aborted).then_some(site));
+        stage.facts().late_writes_at.extend((is_stray && write.records == Records::Aborted).then_some(site));
         let may_be_closed = is_stray || stage.observer.running_move().is_some();
         let schema = schemas::register(stage, site, &name, may_be_closed)?;
         let writing =
