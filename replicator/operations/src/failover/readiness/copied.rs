@@ -9,7 +9,7 @@ use strait_failover::readiness::facts::{
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{
-    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo,
+    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo, Subject,
 };
 use tokio::time::Instant;
 
@@ -117,6 +117,9 @@ pub(super) fn copy_facts(
     let copied = counts.values().flat_map(BTreeMap::values);
     let (records, bytes) =
         copied.fold((0, 0), |(records, bytes), one| (records + one.records, bytes + one.bytes));
+    // That another instance owns the flow does not keep the flow from copying.
+    let only_stands_by = status.state == StateName::Standby
+        && status.errors.iter().all(|error| error.subject == Subject::Owner);
     let mut kept = lock(kept);
     kept.partitions = status.partitions.len();
     kept.produced_per_second = rates.produced_per_second.or(kept.produced_per_second);
@@ -129,7 +132,7 @@ pub(super) fn copy_facts(
         last_loss: kept.last_loss().filter(|_| !status.is_copied_by_others()),
         has_hidden_topics: status.has_hidden_topics(),
         partitions: status.partitions.into_iter().map(partition_facts).collect(),
-        error: status.last_error,
+        error: status.last_error.filter(|_| !only_stands_by),
         ..CopyFacts::default()
     }
 }
