@@ -160,14 +160,7 @@ impl Steps {
             self.copied_by(&self.flow()?).await?.into_iter().flat_map(|(topic, remote)| [topic, remote]);
         let mut topics = BTreeSet::from_iter(names);
         topics.extend(self.topics_named_as_copies(back).await?);
-        // Somebody may have taken a topic out of the flow while its clients were away.
-        let (moving, selection) = (self.moving_at_target()?, selection_of(&back.flow)?);
-        topics.extend(
-            self.switch_point()?
-                .ends
-                .into_keys()
-                .filter(|topic| moving.contains(topic) && !selection.moves(topic)),
-        );
+        topics.extend(self.deselected_topics(back)?);
         let topics: Vec<String> = topics.difference(&returning).cloned().collect();
         let places = places_of(&back.source, &topics).await;
         if places.is_empty() {
@@ -201,5 +194,12 @@ impl Steps {
                 .note_gap(format!("applications wrote to {topic} at {alias}, which {id} does not copy back"));
         }
         Ok(())
+    }
+
+    /// The topics at the target that somebody has taken out of the flow while their clients were there.
+    pub(super) fn deselected_topics(&self, back: &Leg) -> Result<Vec<String>, NotDone> {
+        let (moving, selection) = (self.moving_at_target()?, selection_of(&back.flow)?);
+        let opened = self.switch_point()?.ends.into_keys();
+        Ok(opened.filter(|topic| moving.contains(topic) && !selection.moves(topic)).collect())
     }
 }

@@ -144,7 +144,9 @@ pub(super) async fn note_departure(
              over; compare the ACLs of {source} and {target} yourself"
         ));
     }
-    let found = read_changes(&steps.context, &leg).await?;
+    // A failback opens the source for these topics too.
+    let deselected = if side == Side::Target { steps.deselected_topics(&leg)? } else { Vec::new() };
+    let found = read_changes(&steps.context, &leg, deselected).await?;
     steps.store(CHANGES, &StoredChanges { operation: steps.asked.id.clone(), ..found }).await
 }
 
@@ -162,8 +164,12 @@ fn follows_changes(control: &Control, flow: &Flow) -> bool {
     flow.sync_topic_acls && (control.has_derived_flow(flow) || control.flow(&flow.reversed().id()).is_none())
 }
 
-/// What has changed at the source of a flow since clients arrived there.
-async fn read_changes(context: &FailoverContext, leg: &Leg) -> Result<StoredChanges, NotDone> {
+/// What has changed at the source of a flow since clients arrived there, for its topics and the `further` ones.
+async fn read_changes(
+    context: &FailoverContext,
+    leg: &Leg,
+    further: Vec<String>,
+) -> Result<StoredChanges, NotDone> {
     let Some(arrival) = at_last_arrival(context, &leg.flow)? else {
         return Ok(StoredChanges::default());
     };
@@ -173,8 +179,13 @@ async fn read_changes(context: &FailoverContext, leg: &Leg) -> Result<StoredChan
     if now.of_topics == arrival {
         return Ok(StoredChanges::default());
     }
-    let names =
-        leg.topics().await?.into_iter().map(|topic| (topic.clone(), leg.remote_topic(&topic))).collect();
+    let names = leg
+        .topics()
+        .await?
+        .into_iter()
+        .chain(further)
+        .map(|topic| (topic.clone(), leg.remote_topic(&topic)))
+        .collect();
     let mut found = AclChanges::between(&arrival, &now.of_topics, &names);
     if !context.control.is_derived(&leg.flow.id()) {
         // On the way out, the ACL sync and the operation's own grants add what is missing.
@@ -230,7 +241,8 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
     // The daemon that runs the flow does it, with the flow's connections.
     let Some(handle) = context.synced_here(&id).filter(|_| is_active) else { return Ok(()) };
     let found =
-        read_changes(context, &Leg::new(context, flow.clone(), handle.source, handle.target)?).await?;
+        read_changes(context, &Leg::new(context, flow.clone(), handle.source, handle.target)?, Vec::new())
+            .await?;
     if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {
         return Ok(());
     }
