@@ -84,14 +84,21 @@ fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
         let mut at_source = facts.committed.keys().filter(|(_, log)| *log == route.from);
         at_source.any(|(group, _)| !facts.committed.contains_key(&(*group, route.to.clone())))
     };
-    // Only a ring of three clusters has a flow into east, and none in the opposite direction.
-    let mut into_east = facts
-        .setup
-        .flows
-        .iter()
-        .filter(|one| one.pair.target == Site::East && one.naming == Naming::Identity);
-    let is_ring = into_east.any(|one| !facts.setup.is_two_way(one.pair));
-    (has_cause || is_ring) && routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
+    (has_cause || has_ring(facts)) && routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
+}
+
+/// Whether flows that keep the names of topics go round three or more clusters.
+pub(super) fn has_ring(facts: &Facts) -> bool {
+    let pairs = facts.setup.flows.iter().filter(|one| one.naming == Naming::Identity).map(|one| one.pair);
+    // Only a configured ring has a flow into east, and none in the opposite direction.
+    let is_configured = pairs.clone().any(|pair| pair.target == Site::East && !facts.setup.is_two_way(pair));
+    // The way back of a move closes one if a second path leads to the same cluster.
+    let has_second_path = |moved: Pair| {
+        let last = pairs.clone().filter(|last| last.target == moved.target);
+        last.map(|last| Pair { source: moved.source, target: last.source })
+            .any(|first| pairs.clone().any(|one| one == first))
+    };
+    is_configured || pairs.clone().filter(|pair| facts.moved.contains(pair)).any(has_second_path)
 }
 
 pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<Failure> {

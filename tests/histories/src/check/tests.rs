@@ -594,3 +594,19 @@ fn only_a_record_that_outlasts_a_failover_explains_a_split_brain() {
         assert_eq!(facts.late_writes_at.contains(&East), is_explained, "{has_failed_over}, {is_late}");
     }
 }
+
+#[test]
+fn a_move_closes_a_ring_only_beside_a_second_path_with_the_same_names() {
+    let direct = Pair { source: East, target: Site::North };
+    for (moved, naming, is_ring) in
+        [(direct, Naming::Identity, true), (FLOW, Naming::Identity, false), (direct, Naming::Default, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.flows.extend([
+            Flow { naming: Naming::Identity, ..Flow::with_defaults(direct) },
+            Flow { naming, ..Flow::with_defaults(Pair { source: West, ..direct }) },
+        ]);
+        facts.moved.insert(moved);
+        assert_eq!(super::health::has_ring(&facts), is_ring, "{moved}, {naming:?}");
+    }
+}
