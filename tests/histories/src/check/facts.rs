@@ -141,6 +141,8 @@ pub(crate) struct TopicFacts {
     pub(crate) changed_at: Option<Duration>,
     /// Where and when it was deleted, unless something has happened since that may rightly bring it back.
     pub(crate) deleted: Option<(Site, Duration)>,
+    /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
+    pub(crate) is_deselected: bool,
     /// When a flow was last seen copying it.
     pub(crate) copied_at: Option<Duration>,
     /// When an operator last reset a flow to its earliest record.
@@ -314,6 +316,7 @@ impl Facts {
             is_closed: false,
             changed_at: None,
             deleted: None,
+            is_deselected: false,
             copied_at: None,
             reset_at: None,
             rights: BTreeMap::new(),

@@ -300,7 +300,7 @@ fn returned_topic(facts: &Facts) -> Option<Failure> {
     // A two-way flow copies the peer's topic of the same name, and a restore brings back whatever it has.
     let may_return =
         facts.has(Circumstance::TwoWay) || facts.has(Circumstance::Damage) || facts.has(Circumstance::Graph);
-    facts.topics.iter().filter(|_| !may_return).find_map(|(name, topic)| {
+    facts.topics.iter().filter(|(_, topic)| !may_return && !topic.is_deselected).find_map(|(name, topic)| {
         let (deleted_at, _) = topic.deleted?;
         // Strait never deletes the last copy, but it must say that applications will find one.
         let is_named = |log: &LogId| {

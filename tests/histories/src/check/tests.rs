@@ -610,3 +610,13 @@ fn a_move_closes_a_ring_only_beside_a_second_path_with_the_same_names() {
         assert_eq!(super::health::has_ring(&facts), is_ring, "{moved}, {naming:?}");
     }
 }
+
+#[test]
+fn a_deleted_topic_may_return_only_if_it_was_taken_out_of_its_flow() {
+    for is_deselected in [false, true] {
+        let mut facts = healthy(Topic::Orders);
+        facts.forget_topic(Topic::Orders, Duration::ZERO);
+        facts.topic(Topic::Orders).is_deselected = is_deselected;
+        assert_eq!(symptoms(&facts).contains(&Symptom::DeletedTopicReturned), !is_deselected);
+    }
+}

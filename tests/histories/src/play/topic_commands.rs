@@ -40,6 +40,8 @@ pub(super) async fn change_topic(
     let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
     if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
         let facts = &mut *stage.facts();
+        let state = facts.topic(topic);
+        state.is_deselected |= command == Remove && state.producers_at == flow.target;
         if command == ResetToEarliest {
             facts.topic(topic).reset_at = Some(stage.now());
         }
