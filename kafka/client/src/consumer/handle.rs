@@ -245,7 +245,7 @@ impl Consumer {
     pub async fn close(mut self, within: Duration) -> Result<(), ConsumerError> {
         let deadline = Instant::now() + within;
         let committed = match self.config.commits_automatically() && self.subscriptions.is_group_managed() {
-            true => timeout(within, self.commit_last_offsets()).await.unwrap_or(Ok(())),
+            true => timeout(within, self.commit_last_offsets(within / 2)).await.unwrap_or(Ok(())),
             false => Ok(()),
         };
         let rest = deadline.saturating_duration_since(Instant::now());
@@ -254,10 +254,12 @@ impl Consumer {
     }
 
     /// A cooperative member keeps its partitions while it joins, and no later `poll` would repeat a commit that the rebalance has refused.
-    async fn commit_last_offsets(&mut self) -> Result<(), ConsumerError> {
+    async fn commit_last_offsets(&mut self, join_limit: Duration) -> Result<(), ConsumerError> {
         match self.commit().await {
             Err(ConsumerError::RebalanceInProgress) if self.flags.joining.is_some() => {
-                self.finish_join().await;
+                timeout(join_limit, self.finish_join())
+                    .await
+                    .map_err(|_| ConsumerError::RebalanceInProgress)?;
                 self.commit().await
             }
             outcome => outcome,
