@@ -215,6 +215,13 @@ impl TransactionCycle {
         self.needs_new_epoch = true;
     }
 
+    /// Asks again for the next epoch if the last request has failed, and no partition that wants a transaction has done so.
+    pub fn retry_doubts(&mut self) {
+        if self.phase == Phase::Idle {
+            self.doubted.append(&mut self.checked);
+        }
+    }
+
     /// The partitions in which the caller must write lost markers again before it answers [`TransactionRequest::Initialize`].
     pub fn doubted(&self) -> impl Iterator<Item = usize> {
         self.checked.iter().copied()

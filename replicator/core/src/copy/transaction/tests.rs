@@ -138,7 +138,7 @@ fn a_doubted_partition_is_checked_with_the_next_epoch_that_succeeds() {
     shard.on(TransactionEvent::InitializationFailed(PartitionState::Waiting));
     assert!(shard.poll().is_none());
 
-    shard.cycle.want(1);
+    shard.cycle.retry_doubts();
     assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
     shard.cycle.doubt(0);
     assert_eq!(Vec::from_iter(shard.cycle.doubted()), [1]);

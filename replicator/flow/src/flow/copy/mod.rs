@@ -648,6 +648,7 @@ impl CopyTask {
         self.ask_leader_ends();
         self.look_for_open_transactions();
         self.look_at_blocked_ids();
+        self.retry_marker_check();
         self.retry_refused();
         self.watch_offsets();
         self.resume_awaiting();

@@ -24,7 +24,7 @@ use crate::state_topic::{STATE_PARTITION, StateError};
 use coordinator::{Coordinator, TransactionError, offers_transactions};
 use lost_markers::{CopiedUntil, OpenTransactions};
 
-/// Ticks between two looks at the transactional ids that are blocked.
+/// Ticks between two looks at the transactional ids that are blocked, and between two attempts to check for lost markers.
 const BLOCKED_TICKS: u64 = 20;
 const LACKS_MARKER: &str = "the target cannot write a transaction marker to the remote partition, which has no leader or fewer \
                             in-sync replicas than its `min.insync.replicas`";
@@ -195,6 +195,12 @@ impl CopyTask {
                 refused.and_then(|refused| refused.into_iter().map(cause).collect()),
             )
         });
+    }
+
+    pub(super) fn retry_marker_check(&mut self) {
+        if self.is_due(BLOCKED_TICKS) {
+            self.transaction.retry_doubts();
+        }
     }
 
     /// Finds out which of the blocked ids have ended their transaction.
