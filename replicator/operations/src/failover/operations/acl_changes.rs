@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{OperationKind, Side};
-use strait_failover::permissions::{self, AclChanges, ClusterAcls, Reconciliation};
+use strait_failover::permissions::{self, AclChanges, ClusterAcls, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
@@ -301,21 +301,29 @@ pub(super) async fn reconcile(
 pub(super) async fn note_lacking(
     steps: &Steps,
     opened: &BTreeSet<TopicAcl>,
+    withheld: &FirstAcls,
     findings: &mut Findings,
-) -> Result<(), NotDone> {
-    let (flow, revoked) = (steps.flow()?, steps.revoked()?);
-    if revoked.is_empty() {
-        return Ok(());
+) {
+    let found = async {
+        let (flow, revoked) = (steps.flow()?, steps.revoked()?);
+        let copied = if revoked.is_empty() { BTreeMap::new() } else { steps.copied_by(&flow).await? };
+        let mut lacking =
+            permissions::lacking(&revoked, opened, copied.iter().map(|(topic, remote)| (remote, topic)));
+        withheld.withhold(&mut lacking);
+        Ok::<_, NotDone>(lacking.first().map(|TopicAcl { topics, principal, operation, .. }| {
+            format!(
+                "applications had permissions at {} that were revoked at {} ({} in all, such as {operation} on {} for {principal}); \
+                 grant them again if they are still needed",
+                flow.target, flow.source, lacking.len(), topics.name
+            )
+        }))
+    };
+    // The side is open by now, so clients must not wait for this.
+    match found.await {
+        Ok(None) => {}
+        Ok(Some(note)) => findings.note(note),
+        Err(error) => {
+            findings.note(format!("the Write permissions of the two sides were not compared: {error}"))
+        }
     }
-    let copied = steps.copied_by(&flow).await?;
-    let lacking =
-        permissions::lacking(&revoked, opened, copied.iter().map(|(topic, remote)| (remote, topic)));
-    if let Some(TopicAcl { topics, principal, operation, .. }) = lacking.first() {
-        findings.note(format!(
-            "applications had permissions at {} that were revoked at {} ({} in all, such as {operation} on {} for {principal}); grant \
-             them again if they are still needed",
-            flow.target, flow.source, lacking.len(), topics.name
-        ));
-    }
-    Ok(())
 }

@@ -126,7 +126,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     if moves_clients {
         opened.extend(write_permissions);
         if side == Side::Source {
-            acl_changes::note_lacking(steps, &opened, findings).await?;
+            acl_changes::note_lacking(steps, &opened, &withheld, findings).await;
         }
         acl_changes::note_arrival(steps, side, opened).await?;
     }
