@@ -166,7 +166,13 @@ impl ActiveRecord {
                 ..*earlier
             };
         }
+        // If a failover replaces a promote of the opposite flow, clients may be at its target without ever having moved.
+        let has_no_arrival = operation.kind == OperationKind::Failover
+            && record.writes == Some(Side::Target)
+            && changed.is_none()
+            && before.is_none_or(|before| before.since_ms == 0);
         match before {
+            _ if has_no_arrival => Self { since_ms: operation.started_at_ms, ..record },
             // Single topics that fail over to the others are there from the first step on.
             Some(before)
                 if changed.is_none() && before.source != source && !before.moved_topics.is_empty() =>
