@@ -394,7 +394,7 @@ impl ActiveRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::Next;
+    use crate::operation::{Next, Superseded};
 
     const ENDS: (&str, &str) = ("east", "west");
 
@@ -415,6 +415,17 @@ mod tests {
 
     fn stored(kind: OperationKind, at_ms: i64, ends: (&str, &str)) -> StoredRecord {
         StoredRecord::Present(Box::new(ActiveRecord::of(&advanced(begun(kind, at_ms), None), ends, None)))
+    }
+
+    #[test]
+    fn a_failover_dates_the_stay_of_clients_that_have_never_moved() {
+        let mut failover = begun(OperationKind::Failover, 7);
+        let promote =
+            Superseded { id: "promote".to_owned(), writes: Some(Side::Target), groups: Side::Target };
+        failover.supersedes = Some(promote);
+        let first = ActiveRecord::of(&failover, ENDS, None);
+        let last = ActiveRecord::of(&advanced(failover, None), ENDS, Some(&first));
+        assert_eq!((first.since_ms, last.since_ms), (7, 7));
     }
 
     #[test]

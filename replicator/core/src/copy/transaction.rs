@@ -154,10 +154,10 @@ pub struct TransactionCycle {
     needs_new_epoch: bool,
     /// See [`Self::on_unanswered_addition`].
     has_unanswered_addition: bool,
-    /// See [`Self::doubt`]. They become `checked` when the request for the next epoch is sent.
+    /// See [`Self::doubt`]. They move to `checking` when the request for the next epoch is sent.
     doubted: BTreeSet<usize>,
     /// The doubted partitions, until such a request has succeeded.
-    checked: BTreeSet<usize>,
+    checking: BTreeSet<usize>,
     /// Counts the records that the transactional producer wrote to the state topic in its epoch.
     state_records: i64,
 }
@@ -218,13 +218,13 @@ impl TransactionCycle {
     /// Asks again for the next epoch if the last request has failed, and no partition that wants a transaction has done so.
     pub fn retry_doubts(&mut self) {
         if self.phase == Phase::Idle {
-            self.doubted.append(&mut self.checked);
+            self.doubted.append(&mut self.checking);
         }
     }
 
     /// The partitions in which the caller must write lost markers again before it answers [`TransactionRequest::Initialize`].
-    pub fn doubted(&self) -> impl Iterator<Item = usize> {
-        self.checked.iter().copied()
+    pub fn partitions_to_check(&self) -> impl Iterator<Item = usize> {
+        self.checking.iter().copied()
     }
 
     /// The request to send now. The caller must hold a valid lease.
@@ -315,7 +315,7 @@ impl TransactionCycle {
     fn initialize(&mut self) -> TransactionRequest {
         (self.phase, self.identity, self.needs_new_epoch) = (Phase::Initializing, None, false);
         self.has_unanswered_addition = false;
-        self.checked.append(&mut self.doubted);
+        self.checking.append(&mut self.doubted);
         TransactionRequest::Initialize
     }
 
@@ -375,7 +375,7 @@ impl TransactionCycle {
             TransactionEvent::Initialized(identity) => {
                 replicators(partitions).for_each(PartitionReplicator::on_transactional_identity);
                 (self.identity, self.state_records, self.phase) = (Some(identity), 0, Phase::Idle);
-                self.checked.clear();
+                self.checking.clear();
                 return TransactionEffect::AllChanged;
             }
             TransactionEvent::InitializationFailed(cause) => {

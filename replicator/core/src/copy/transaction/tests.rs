@@ -141,10 +141,10 @@ fn a_doubted_partition_is_checked_with_the_next_epoch_that_succeeds() {
     shard.cycle.retry_doubts();
     assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
     shard.cycle.doubt(0);
-    assert_eq!(Vec::from_iter(shard.cycle.doubted()), [1]);
+    assert_eq!(Vec::from_iter(shard.cycle.partitions_to_check()), [1]);
     shard.on(TransactionEvent::Initialized(TRANSACTIONAL));
     assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
-    assert_eq!(Vec::from_iter(shard.cycle.doubted()), [0]);
+    assert_eq!(Vec::from_iter(shard.cycle.partitions_to_check()), [0]);
 }
 
 #[test]

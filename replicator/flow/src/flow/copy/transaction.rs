@@ -131,7 +131,7 @@ impl CopyTask {
             let id = TransactionalId { shard: self.context.shard.clone(), spare };
             self.transaction_client.coordinator = Rc::new(coordinator_of(&self.context, id));
         }
-        let doubted = CopiedUntil::from_iter(self.transaction.doubted().filter_map(|index| {
+        let doubted = CopiedUntil::from_iter(self.transaction.partitions_to_check().filter_map(|index| {
             let copied = self.copied.get(index)?.as_ref()?;
             let remote = (copied.assignment.target.topic.clone(), copied.assignment.name.partition);
             Some((remote, copied.replicator.position().target_offset))
