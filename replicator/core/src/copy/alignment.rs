@@ -10,6 +10,7 @@ use crate::topic_partition::TopicPartition;
 const MOST_LATE_RANGES: usize = 8;
 const SAME: &str = "#same";
 const PADDING: &str = "#padding";
+const NO_FILLERS: &str = "#no-fillers";
 const PADDED: &str = "#padded:";
 const LATE: &str = "#late:";
 const LAST_COPY: &str = "#copy:";
@@ -18,8 +19,10 @@ const LEFT_POSITION: &str = "#left:";
 /// Where a remote partition does not, or does not yet, have the offsets of its source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Alignment {
-    /// The remote partition ends below the position, and is being filled up to it. Nothing that lies between is a record.
+    /// The remote partition ends below the position, and is being filled up to it. Nothing that is written meanwhile counts as a record.
     pub is_padding: bool,
+    /// The target's end has not been read since padding began, so nothing that lies beyond the position is a filler.
+    pub has_no_fillers: bool,
     /// The first offset of the newest padding, and the one behind it. A flow that copies the remote partition further has lost nothing
     /// when these are deleted.
     pub padded: Option<(i64, i64)>,
@@ -100,7 +103,8 @@ impl Alignment {
             .late
             .iter()
             .map(|late| format!("{LATE}{}:{}:{}", late.first_offset, late.last_offset, late.shift));
-        let flags = [SAME].into_iter().chain(self.is_padding.then_some(PADDING)).map(str::to_owned);
+        let flags = [(SAME, true), (PADDING, self.is_padding), (NO_FILLERS, self.has_no_fillers)];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name.to_owned());
         let left =
             self.left_position.map(|left| format!("{LEFT_POSITION}{}:{}", left.source_offset, left.sequence));
         let padded = self.padded.map(|(from, to)| format!("{PADDED}{from}:{to}"));
@@ -123,6 +127,7 @@ impl Alignment {
         });
         names.clone().any(|name| name == SAME).then(|| Self {
             is_padding: names.clone().any(|name| name == PADDING),
+            has_no_fillers: names.clone().any(|name| name == NO_FILLERS),
             padded: names.clone().find_map(|name| {
                 let (from, to) = name.strip_prefix(PADDED)?.split_once(':')?;
                 Some((from.parse().ok()?, to.parse().ok()?))
@@ -171,6 +176,7 @@ mod tests {
         let left_position = Some(LeftPosition { source_offset: 1 << 41, sequence: 7 });
         let mut alignment = Alignment {
             is_padding: true,
+            has_no_fillers: true,
             last_copy: Some(1 << 40),
             left_position,
             late: Vec::new(),

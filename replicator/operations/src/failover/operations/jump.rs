@@ -144,7 +144,8 @@ impl Steps {
             let Some(remote) = copied.get(&source.0).map(|remote| (remote.clone(), source.1)) else {
                 continue;
             };
-            let padding = position.alignment().filter(|alignment| alignment.is_padding);
+            let padding =
+                position.alignment().filter(|alignment| alignment.is_padding && !alignment.has_no_fillers);
             padded.extend(
                 padding.and_then(|alignment| alignment.padded).map(|offsets| (remote.clone(), offsets)),
             );

@@ -88,9 +88,26 @@ impl SameOffsets {
             self.must_store = true;
             copied.forget_sequences();
             let padded = Some((copied.position.target_offset, copied.position.source_offset));
-            copied.change_alignment(|alignment| (alignment.is_padding, alignment.padded) = (true, padded));
+            copied.change_alignment(|alignment| {
+                alignment.has_no_fillers |= !alignment.is_padding;
+                (alignment.is_padding, alignment.padded) = (true, padded);
+            });
         }
         is_behind
+    }
+
+    /// Lets padding begin behind whatever the target held before, which would otherwise pass for fillers and be deleted with them.
+    pub(super) fn pad_behind_present_records(&mut self, copied: &mut Copied) {
+        let position = &mut copied.position;
+        if !position.alignment.as_ref().is_some_and(|alignment| alignment.has_no_fillers) {
+            return;
+        }
+        if self.remote.start < self.remote.end {
+            position.target_offset = position.target_offset.max(self.remote.end.min(position.source_offset));
+        }
+        let padded = Some((position.target_offset, position.source_offset));
+        copied.change_alignment(|alignment| (alignment.has_no_fillers, alignment.padded) = (false, padded));
+        self.must_store = true;
     }
 
     /// Whether a fetch has been examined and padding is not finished. Another fetch would only be dropped.

@@ -55,6 +55,7 @@ impl SameOffsets {
             return None;
         }
         self.adopt_sequences(tail, copied, rules);
+        self.pad_behind_present_records(copied);
         Some(EndVerdict::Adopted)
     }
 

@@ -277,3 +277,29 @@ fn equal_ends_do_not_prove_equal_offsets() {
         assert_eq!(partition.state().is_stopped(), is_stopped, "{:?}", partition.state());
     }
 }
+
+/// Retention has deleted everything below offset 120, so the target looks as it does after a first deletion of fillers.
+#[test]
+fn records_that_the_target_held_before_the_padding_are_not_taken_for_fillers() {
+    let ending_at = |log_end| {
+        let extent = Some(LogExtent { log_start: 120, leader_end: log_end, own_markers: None });
+        TargetEnd { log_end, extent, ..TargetEnd::default() }
+    };
+    let restarted = |partition: &mut PartitionReplicator| {
+        let origins = ["east".to_owned()];
+        let stored = partition.position_to_store().0.to_stored(&origins, 1);
+        started(Position::from_stored(&stored, &origins), false)
+    };
+    for (log_end, begins_at) in [(120, 100), (130, 130), (600, 500)] {
+        let mut partition = started(position(), false);
+        partition.reset_to(500);
+        let mut partition = restarted(&mut partition);
+        partition.on_target_end(&ending_at(log_end), 0);
+        assert!(partition.take_must_store());
+        // The offsets that are added from now on are those of the padding.
+        let mut partition = restarted(&mut partition);
+        partition.on_target_end(&ending_at(log_end + 10), 0);
+        let padded = partition.position().alignment.as_ref().and_then(|alignment| alignment.padded);
+        assert_eq!((partition.position().target_offset, padded), (begins_at, Some((begins_at, 500))));
+    }
+}
