@@ -166,19 +166,13 @@ impl ActiveRecord {
                 ..*earlier
             };
         }
-        // If a failover replaces a promote of the opposite flow, clients may be at its target without ever having moved.
-        let has_no_arrival = operation.kind == OperationKind::Failover
-            && record.writes == Some(Side::Target)
-            && changed.is_none()
-            && before.is_none_or(|before| before.since_ms == 0);
+        // A stay can begin without a step that opens a side. Clients may be at the target of a failover without ever having moved,
+        // because it replaces a promote of the opposite flow, and single topics may fail over to the side that has the others.
+        let is_at_target = operation.kind == OperationKind::Failover && record.writes == Some(Side::Target);
+        let begins_stay = is_at_target && before.is_none_or(|before| before.since_ms == 0)
+            || before.is_some_and(|before| before.source != source && !before.moved_topics.is_empty());
         match before {
-            _ if has_no_arrival => Self { since_ms: operation.started_at_ms, ..record },
-            // Single topics that fail over to the others are there from the first step on.
-            Some(before)
-                if changed.is_none() && before.source != source && !before.moved_topics.is_empty() =>
-            {
-                Self { since_ms: operation.started_at_ms, ..record }
-            }
+            _ if changed.is_none() && begins_stay => Self { since_ms: operation.started_at_ms, ..record },
             Some(before) if changed.is_none() || before.places() == record.places() => {
                 Self { since_ms: before.since_ms, ..record }
             }
