@@ -124,11 +124,7 @@ impl HealthSource {
             // These are still the positions at which the flow has rested.
             (facts.topics, facts.rpo_seconds) = Default::default();
         }
-        // A standby names the flow's owner in place of an error.
-        let mut errors = status
-            .errors
-            .iter()
-            .filter(|one| (one.subject, status.state) != (Subject::Owner, StateName::Standby));
+        let mut errors = status.errors.iter().filter(|one| !status.only_names_owner(one));
         let names_partitions = facts.topics.values().any(|topic| !topic.troubled_partitions.is_empty());
         facts.error = errors
             .find(|one| one.subject != Subject::Partition || !names_partitions)

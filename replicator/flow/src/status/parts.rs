@@ -371,6 +371,11 @@ impl FlowStatus {
         failure.filter(|_| !is_held(state)).map_or(state, |failure| failure.state)
     }
 
+    /// Whether an entry of `errors` only names the flow's owner, as a standby does. That does not keep the flow from copying.
+    pub fn only_names_owner(&self, error: &ErrorStatus) -> bool {
+        (error.subject, self.state) == (Subject::Owner, StateName::Standby)
+    }
+
     /// Why nothing of the flow is copied, where that is not wanted.
     pub fn not_ready(&self) -> Option<String> {
         let is_copied = || self.partitions.iter().any(|partition| partition.state == StateName::Running);

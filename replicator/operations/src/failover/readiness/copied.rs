@@ -9,7 +9,7 @@ use strait_failover::readiness::facts::{
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{
-    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo, Subject,
+    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo,
 };
 use tokio::time::Instant;
 
@@ -117,9 +117,8 @@ pub(super) fn copy_facts(
     let copied = counts.values().flat_map(BTreeMap::values);
     let (records, bytes) =
         copied.fold((0, 0), |(records, bytes), one| (records + one.records, bytes + one.bytes));
-    // That another instance owns the flow does not keep the flow from copying.
-    let only_stands_by = status.state == StateName::Standby
-        && status.errors.iter().all(|error| error.subject == Subject::Owner);
+    let only_stands_by =
+        !status.errors.is_empty() && status.errors.iter().all(|error| status.only_names_owner(error));
     let mut kept = lock(kept);
     kept.partitions = status.partitions.len();
     kept.produced_per_second = rates.produced_per_second.or(kept.produced_per_second);
