@@ -12,7 +12,7 @@ use tracing::warn;
 
 use super::coordinator::{Coordinator, TransactionError};
 
-/// A partition without a leader must not hold up the start for longer.
+/// A partition without a leader must not hold up the flow for longer, at its start or after a leader change.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 type Place = (String, i32);
@@ -78,7 +78,9 @@ impl OpenTransactions {
         if copied_until.is_empty() {
             return Ok(Vec::new());
         }
-        let metadata = target.refresh(None).await?;
+        let mut topics = Vec::from_iter(copied_until.keys().map(|(topic, _)| topic.clone()));
+        topics.dedup();
+        let metadata = target.refresh(Some(&topics)).await?;
         copied_until.retain(|(topic, partition), _| {
             metadata.topics.get(topic).is_some_and(|topic| topic.partitions.contains_key(partition))
         });
