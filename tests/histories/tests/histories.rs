@@ -35,6 +35,16 @@ fn a_history_repeats_exactly() {
     run(&["search", "--count", "3", "--twice", "--jobs", "1"]);
 }
 
+/// Faults may make a consumer fail, so a random history would also pass if a kind of group could never read.
+#[test]
+fn each_kind_of_group_reads_at_both_sides() {
+    let story = run(&["play", "saved/each-kind-of-group-reads-at-both-sides.json", "--changes"]);
+    assert!(!story.contains("failed"), "{story}");
+    for group in ["billing", "search", "archive"] {
+        assert!(story.contains(&format!("{group} in orders-0 at west")), "{story}");
+    }
+}
+
 #[test]
 fn saved_histories_have_no_failure() {
     let entries = std::fs::read_dir("saved").expect("the folder of saved histories");

@@ -34,6 +34,8 @@ impl Member {
             topic_partitions: Some(Vec::new()),
             ..heartbeat.clone()
         };
+        // The consumer has not connected yet, so it knows no broker.
+        consumer.cluster().refresh(Some(&[])).await?;
         let connection = consumer.cluster().controller().await?;
         let joined = connection.call(&join).await?;
         ensure!(joined.error_code == 0, "failed to join {group}: {}", ErrorCode(joined.error_code).name());
