@@ -32,9 +32,10 @@ pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> 
     with_offset.flat_map(|(.., ahead)| ahead).filter(|record| reader.read.contains(record)).count()
 }
 
-/// The same, including the records that the cleaner of `site` has removed. The cleaner of another cluster may not have run yet.
-pub(super) fn rereads_before_compaction(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
-    let cleaned = divided(facts, group, topic, site).into_iter().filter(|_| topic.is_compacted()).filter_map(
+/// The same, including the records that compaction or retention has removed at `site`. Another cluster may still have them.
+pub(super) fn rereads_before_cleanup(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
+    let is_cleaned = topic.is_compacted() || facts.has(Circumstance::Expiry);
+    let cleaned = divided(facts, group, topic, site).into_iter().filter(|_| is_cleaned).filter_map(
         |(log, behind, ahead)| {
             let (reader, committed) =
                 (facts.readers.get(&(group, topic))?, facts.committed.get(&(group, log.clone()))?);

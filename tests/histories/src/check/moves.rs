@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::PartitionAccount;
-use super::groups::{rereads, rereads_before_compaction};
+use super::groups::{rereads, rereads_before_cleanup};
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
@@ -30,10 +30,7 @@ pub(crate) struct BeforeMove {
 impl BeforeMove {
     pub(crate) fn new(facts: &Facts, asked: Move) -> Self {
         let at_home = |&(group, topic): &(Group, Topic)| {
-            (
-                (group, topic),
-                rereads_before_compaction(facts, group, topic, facts.topics[&topic].consumers_at),
-            )
+            ((group, topic), rereads_before_cleanup(facts, group, topic, facts.topics[&topic].consumers_at))
         };
         let (copied, named) = (facts.ever_copied(), facts.named_records());
         let is_unsent = |id: &RecordId| {

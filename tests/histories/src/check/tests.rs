@@ -620,3 +620,16 @@ fn a_deleted_topic_may_return_only_if_it_was_taken_out_of_its_flow() {
         assert_eq!(symptoms(&facts).contains(&Symptom::DeletedTopicReturned), !is_deselected);
     }
 }
+
+#[test]
+fn a_removed_record_counts_as_a_reread_only_if_it_was_ahead_of_the_group() {
+    for (has_expired, committed, expected) in [(true, 1, 1), (true, 2, 0), (false, 1, 0)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.circumstances.extend(has_expired.then_some(Circumstance::Expiry));
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default().read = [0, 1].into();
+        facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), committed);
+        set_log(&mut facts, West, 2, &[2]);
+        let rereads = groups::rereads_before_cleanup(&facts, Group::Billing, Topic::Orders, West);
+        assert_eq!(rereads, expected, "at {committed}, with expiry: {has_expired}");
+    }
+}
