@@ -51,6 +51,10 @@ impl Filter<'_> {
     }
 
     fn keep_marker(&mut self, batch: &ClosedBatch) -> Result<Kept, BatchError> {
+        // An earlier cleaning has removed its record, and kept the batch.
+        if batch.header().records_count == 0 {
+            return Ok(Kept { batch: self.rest(batch, &[], false)?, aborted: None });
+        }
         let marker = self.transactions.on_marker(batch.header(), control_record(batch)?.kind);
         let is_expired = horizon(batch.header()).is_some_and(|horizon| horizon <= self.now_ms);
         let records = if marker.is_needless && is_expired { Vec::new() } else { open(batch, OPENED)? };

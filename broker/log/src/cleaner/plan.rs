@@ -99,7 +99,7 @@ fn find_keys(request: &Request) -> Result<Keys, LogError> {
             if !header.attributes.is_control() && !transactions.on_records(&header) {
                 put_keys(&mut keys, &batch, request.first_dirty)
                     .map_err(|source| LogError::damaged(segment.path(), found.position, source))?;
-            } else if header.attributes.is_control() {
+            } else if header.attributes.is_control() && header.records_count > 0 {
                 let marker = strait_wire::batch::control_record(&batch)
                     .map_err(|source| LogError::damaged(segment.path(), found.position, source))?;
                 transactions.on_marker(&header, marker.kind);

@@ -243,6 +243,23 @@ fn aborted_records_go_and_their_marker_follows_after_its_time() {
 }
 
 #[test]
+fn a_marker_that_was_emptied_does_not_stop_later_cleanings() {
+    let folder = Folder::new();
+    let mut log = open(&folder);
+    marker(&mut log, 1, 0);
+    // The last batch of the cleaned part stays, even without its record.
+    log.roll(NOW_MS).expect("rolled");
+    clean(&mut log, 0);
+    clean_at(&mut log, 0, &[], NOW_MS + DAY_MS);
+    assert_eq!(Vec::from_iter(batches(&log, 0).iter().map(|batch| batch.header().records_count)), [0]);
+
+    put(&mut log, &[("a", "1"), ("a", "2")]);
+    log.roll(NOW_MS).expect("rolled");
+    clean_at(&mut log, 0, &[], NOW_MS + DAY_MS);
+    assert_eq!((offsets(&log, 0), batches(&log, 0).len()), (vec![2], 1));
+}
+
+#[test]
 fn what_memory_can_not_hold_is_cleaned_next_time() {
     let folder = Folder::new();
     let mut log = open(&folder);

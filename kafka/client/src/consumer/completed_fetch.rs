@@ -154,7 +154,8 @@ impl CompletedFetch {
 
     fn on_control_batch(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
         self.begin_aborted(batch.header().last_offset());
-        if control_record(batch)?.kind == ControlKind::Abort {
+        // Compaction may have emptied the batch.
+        if batch.header().records_count > 0 && control_record(batch)?.kind == ControlKind::Abort {
             self.aborted_producers.remove(&batch.header().producer_id);
         }
         Ok(())

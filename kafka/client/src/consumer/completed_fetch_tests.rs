@@ -100,3 +100,10 @@ fn a_corrupt_batch_is_not_skipped() {
     }
     assert_eq!(fetched.position.offset, 2);
 }
+
+#[test]
+fn a_marker_that_compaction_has_emptied_is_passed() {
+    let emptied = ClosedBatch::new(marker(0, 7, 0)).and_then(|marker| marker.retain(&[], None));
+    let log = [emptied.expect("a batch").bytes().clone(), batch(1, 1, None)];
+    assert_eq!(offsets(&mut fetched(&log, 0, &[], true)), [1]);
+}

@@ -186,7 +186,7 @@ impl<'a> EndSearch<'a> {
         if !header.attributes.is_control() {
             self.open_ends.insert(header.producer_id, header.next_offset());
         } else if let Some(end) = self.open_ends.remove(&header.producer_id)
-            && control_record(batch)?.kind == ControlKind::Commit
+            && is_commit(batch)?
         {
             self.committed_end = self.committed_end.max(end);
         }
@@ -202,7 +202,7 @@ impl<'a> EndSearch<'a> {
             FirstTransaction::Ended => FirstTransaction::Ended,
             _ if !header.attributes.is_control() => FirstTransaction::Open,
             before => {
-                let commits = control_record(batch)?.kind == ControlKind::Commit;
+                let commits = is_commit(batch)?;
                 let is_first = before == FirstTransaction::NotFound { from: header.base_offset };
                 self.own_markers =
                     self.own_markers.filter(|_| commits).map(|count| count + i64::from(is_first));
@@ -253,6 +253,11 @@ impl<'a> EndSearch<'a> {
             ends_with_marker: self.ends_with_marker,
         }
     }
+}
+
+/// Nothing says how the transaction of a marker ended if compaction has emptied it.
+fn is_commit(marker: &ClosedBatch) -> Result<bool, BatchError> {
+    Ok(marker.header().records_count > 0 && control_record(marker)?.kind == ControlKind::Commit)
 }
 
 /// A fetch below the log's end has returned no batch. A broker answers so when its read from tiered storage times out.
