@@ -49,8 +49,11 @@ impl MapAnswers {
     }
 
     /// The offset behind the original, if the group stands between two copies, as at a marker. Whatever follows the first copy has reached
-    /// the target after its original.
+    /// the target after its original. A group that stands before the copy of the target's offset 0 continues there.
     fn between_copies(&self) -> Option<i64> {
+        if self.opposite == Translated::Exact(0) {
+            return Some(0);
+        }
         let original = self.preceding?.exact()?;
         (original < self.opposite.exact()?).then_some(original + 1)
     }
@@ -187,5 +190,8 @@ mod tests {
             };
             assert_eq!(moved.translate(answers), expected, "{preceding} {following}");
         }
+        // A marker precedes the first copy.
+        let first = MapAnswers { following: Some(Exact(0)), ..MapAnswers::new(NoMapping, Exact(0)) };
+        assert_eq!(moved.translate(first), Exact(0));
     }
 }
