@@ -292,6 +292,8 @@ pub struct Bisection {
     /// The offsets at the end that are yet to be tried. `None` once a difference was found.
     last: Option<Range<i64>>,
     first_replaced: i64,
+    /// A later offset is known to be damaged, so that a suspect one counts too.
+    has_damage: bool,
 }
 
 impl Bisection {
@@ -299,8 +301,14 @@ impl Bisection {
         Self {
             last: Some(offsets.start.max(offsets.end - PROBED_OFFSETS)..offsets.end),
             first_replaced: offsets.end,
+            has_damage: false,
             offsets,
         }
+    }
+
+    /// For a log that is known to have lost what followed these offsets.
+    pub fn before_damage(offsets: Range<i64>) -> Self {
+        Self { has_damage: true, ..Self::new(offsets) }
     }
 
     /// The offset from which to look for something to compare next.
@@ -314,7 +322,10 @@ impl Bisection {
     /// `found` is the result with the offset that it is about, or `None` if nothing from `asked` on can be compared.
     pub fn answer(&mut self, asked: i64, found: Option<(i64, Probe)>) {
         match (&mut self.last, found) {
-            (_, Some((offset, Probe::Differs))) | (None, Some((offset, Probe::Suspect))) => {
+            (_, Some((offset, probe)))
+                if probe == Probe::Differs || probe == Probe::Suspect && self.has_damage =>
+            {
+                self.has_damage = true;
                 (self.offsets.end, self.last, self.first_replaced) =
                     (asked, None, offset.min(self.first_replaced))
             }
@@ -365,19 +376,30 @@ mod tests {
             ("=.....xx", 6),
             ("=x...", 1),
         ] {
-            let mut search = Bisection::new(0..log.len() as i64);
-            while let Some(offset) = search.question() {
-                let found = (0..).zip(log.chars()).find(|(at, sign)| *at >= offset && *sign != '.');
-                let probe = |sign| match sign {
-                    '=' => Probe::Same,
-                    'x' => Probe::Differs,
-                    'n' => Probe::Suspect,
-                    _ => Probe::Unknown,
-                };
-                search.answer(offset, found.map(|(at, sign)| (at, probe(sign))));
-            }
-            assert_eq!(search.first_replaced(), expected, "{log}");
+            assert_eq!(first_replaced(Bisection::new, log), expected, "{log}");
         }
+    }
+
+    #[test]
+    fn suspect_records_at_the_end_of_a_shortened_log_count_as_replaced() {
+        for (log, expected) in [("===nn", 3), ("==n??", 2), ("n====", 5), ("?????", 5)] {
+            assert_eq!(first_replaced(Bisection::before_damage, log), expected, "{log}");
+        }
+    }
+
+    fn first_replaced(begin: fn(Range<i64>) -> Bisection, log: &str) -> i64 {
+        let mut search = begin(0..log.len() as i64);
+        while let Some(offset) = search.question() {
+            let found = (0..).zip(log.chars()).find(|(at, sign)| *at >= offset && *sign != '.');
+            let probe = |sign| match sign {
+                '=' => Probe::Same,
+                'x' => Probe::Differs,
+                'n' => Probe::Suspect,
+                _ => Probe::Unknown,
+            };
+            search.answer(offset, found.map(|(at, sign)| (at, probe(sign))));
+        }
+        search.first_replaced()
     }
 
     #[test]

@@ -78,7 +78,7 @@ impl<'a, E> Search<'a, E> {
         let mut lost_from =
             position.source_offset.min(end).min(position.lost_at_source().unwrap_or(i64::MAX));
         if may_have_crashed {
-            lost_from = self.first_replaced(lost_from).await?;
+            lost_from = self.first_replaced(lost_from, lost_from < position.source_offset).await?;
         }
         if lost_from == position.source_offset {
             return if may_have_crashed { self.lost_beyond(position).await } else { Ok(Finding::Intact) };
@@ -161,8 +161,10 @@ impl<'a, E> Search<'a, E> {
     }
 
     /// The first offset below `until` whose record differs from its copy; `until` if the last copied record is the same.
-    async fn first_replaced(&self, until: i64) -> Result<i64, E> {
-        let mut search = Bisection::new(self.start(Source).await?..until);
+    async fn first_replaced(&self, until: i64, has_lost_more: bool) -> Result<i64, E> {
+        let offsets = self.start(Source).await?..until;
+        let mut search =
+            if has_lost_more { Bisection::before_damage(offsets) } else { Bisection::new(offsets) };
         while let Some(offset) = search.question() {
             search.answer(offset, self.probe(offset, until).await?);
         }
