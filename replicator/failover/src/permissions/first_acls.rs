@@ -16,13 +16,17 @@ pub struct FirstAcls {
 }
 
 impl FirstAcls {
+    /// A topic that one of the `wanted` ACLs names counts too, because Strait may have yet to create it.
     pub fn new<'a>(
         topics: Vec<String>,
         present: &BTreeSet<TopicAcl>,
-        wanted: impl Iterator<Item = &'a TopicAcl>,
+        wanted: impl Iterator<Item = &'a TopicAcl> + Clone,
     ) -> Self {
+        let named =
+            wanted.clone().filter(|acl| acl.topics.prefix().is_none()).map(|acl| acl.topics.name.clone());
         let (has_acl, gets_acl) = (matcher(present.iter()), matcher(wanted));
-        let (topics, others) = topics.into_iter().partition(|topic| gets_acl(topic) && !has_acl(topic));
+        let (topics, others) =
+            topics.into_iter().chain(named).partition(|topic| gets_acl(topic) && !has_acl(topic));
         Self { topics, others }
     }
 
@@ -68,5 +72,12 @@ mod tests {
         assert!(first.own_acls("User:strait").map(|acl| acl.topics.name).eq(["logs", "shop.open"]));
         first.withhold(&mut wanted);
         assert_eq!(wanted, [guarded].into());
+    }
+
+    #[test]
+    fn a_topic_that_does_not_exist_yet_gets_its_first_acl_too() {
+        let first =
+            FirstAcls::new(Vec::new(), &BTreeSet::new(), [write(TopicPattern::literal("logs"))].iter());
+        assert!(first.own_acls("User:strait").map(|acl| acl.topics.name).eq(["logs"]));
     }
 }
