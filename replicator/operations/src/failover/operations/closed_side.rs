@@ -28,9 +28,10 @@ use crate::failover::cluster_acls::likely_own_principal;
 const INTERVAL: Duration = Duration::from_secs(5);
 const LOOK_LIMIT: Duration = Duration::from_secs(60);
 
-/// The source of one flow, for as long as the pair's record stays the same and both clusters answer.
+/// The source of one flow, for as long as the flow's settings and the pair's record stay the same, and both clusters answer.
 struct ClosedSide<'a> {
     operations: &'a FailoverOperations,
+    flow: Flow,
     record: ActiveRecord,
     steps: Steps,
     /// The topics and ACLs that the source had at the last look.
@@ -53,16 +54,20 @@ pub(super) async fn keep_closed(operations: &FailoverOperations) {
                 continue;
             };
             let id = flow.id();
-            let mut side = before.remove(&id).filter(|side| side.record == record).unwrap_or_else(|| {
-                let steps = Steps::watching(context.clone(), &id, &record.at_target());
-                ClosedSide {
-                    operations,
-                    record,
-                    steps,
-                    seen: Default::default(),
-                    listing_due: Instant::now(),
-                }
-            });
+            let mut side = before
+                .remove(&id)
+                .filter(|side| (&side.flow, &side.record) == (flow, &record))
+                .unwrap_or_else(|| {
+                    let steps = Steps::watching(context.clone(), &id, &record.at_target());
+                    ClosedSide {
+                        operations,
+                        flow: flow.clone(),
+                        record,
+                        steps,
+                        seen: Default::default(),
+                        listing_due: Instant::now(),
+                    }
+                });
             let scale = context.scale(flow);
             match timeout(scale.apply(LOOK_LIMIT), Box::pin(side.look(flow, scale)))
                 .await
