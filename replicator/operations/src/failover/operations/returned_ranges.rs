@@ -237,25 +237,28 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
     let to_copy = &to_copy;
     let found = read_each(starts, |(place, start)| async move {
         let remote = (leg.remote_topic(&place.0), place.1);
-        let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else {
-            return Ok(None);
-        };
-        // A map that the last reverse has begun starts behind the unsent records.
-        let from =
-            begins.get(&remote).map_or(position.source_offset, |begin| position.source_offset.max(*begin));
-        let Some(original) = map.next_copied_one(&remote, from).await?.offset() else {
-            return Ok(None);
-        };
-        let first = map.translate_one(ToTarget, &remote, original).await?.exact();
-        // The end of the stored map translates too, although records of others may follow it.
-        let is_copied = original < copied.source_offset
-            && map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
+        // A partition that was added after the move has no position in the resting flow, and at first none in the other.
+        let (position, copied) =
+            (positions.get(&place).map_or(0, |one| one.source_offset), copies.get(&remote));
         let mut facts = AnonymousCopies::default();
-        (facts.position, facts.log_end) = (position.source_offset, log_ends.get(&place).copied());
-        (facts.first, facts.end, facts.is_growing) =
-            (first.filter(|_| is_copied), copied.copy_end(), is_growing);
-        facts.may_be_ahead =
-            to_copy.get(&remote) > Some(&copied.source_offset) && facts.log_end > Some(copied.target_offset);
+        (facts.position, facts.log_end, facts.is_growing) =
+            (position, log_ends.get(&place).copied(), is_growing);
+        let (copied_from, copied_to) = copied.map_or((0, 0), |one| (one.source_offset, one.target_offset));
+        facts.may_be_ahead = to_copy.get(&remote) > Some(&copied_from) && facts.log_end > Some(copied_to);
+        if let Some(copied) = copied {
+            // A map that the last reverse has begun starts behind the unsent records.
+            let from = begins.get(&remote).map_or(position, |begin| position.max(*begin));
+            let Some(original) = map.next_copied_one(&remote, from).await?.offset() else {
+                return Ok(None);
+            };
+            let first = map.translate_one(ToTarget, &remote, original).await?.exact();
+            // The end of the stored map translates too, although records of others may follow it.
+            let is_copied = original < copied.source_offset
+                && map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
+            (facts.first, facts.end) = (first.filter(|_| is_copied), copied.copy_end());
+        } else if !to_copy.contains_key(&remote) {
+            return Ok(None);
+        }
         let Range { start: first, end } = match facts.range() {
             AnonymousRange::UnlessOthersWrote(offsets) => offsets,
             AnonymousRange::Future(offsets) => return Ok(offsets.map(|offsets| (place, offsets))),
