@@ -145,7 +145,9 @@ impl Display for Command {
                 TopicCommand::ResetToLatest => {
                     write!(f, "$ strait flow topic reset {flow} {topic} --to-latest")
                 }
-                TopicCommand::Skip => write!(f, "$ strait flow topic skip {flow} {topic} --partition 0"),
+                TopicCommand::Skip => {
+                    write!(f, "$ strait flow topic skip {flow} {topic} --partition 0 --reason test")
+                }
                 TopicCommand::Limit => write!(f, "$ strait flow topic limit {flow} {topic} 50000"),
                 other => write!(f, "$ strait flow topic {other} {flow} {topic}"),
             },

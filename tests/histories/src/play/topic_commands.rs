@@ -32,7 +32,7 @@ pub(super) async fn change_topic(
         Limit => ("limit", json!({ "rate_limit_bytes": 50_000 }), None),
         Recopy => ("recopy", Value::Null, None),
         Prune => ("prune", Value::Null, None),
-        Skip => ("skip", json!({ "partition": 0 }), None),
+        Skip => ("skip?reason=test", json!({ "partition": 0 }), None),
         ResetToEarliest => ("reset", json!({ "to": "earliest" }), None),
         ResetToLatest => ("reset", json!({ "to": "latest" }), None),
     };
