@@ -12,7 +12,7 @@ use super::clients::{Reading, Writing};
 use super::observer::read_cluster;
 use super::schemas;
 use super::stage::Stage;
-use crate::check::{Circumstance, acl, check_start_of_read, readable_names, written_name};
+use crate::check::{Circumstance, Fate, Written, acl, check_start_of_read, readable_names, written_name};
 use crate::history::{
     Action, Authorizer, Group, Operation, Pair, Records, Site, Topic, TopicConfig, User, Write,
 };
@@ -116,18 +116,21 @@ impl Applications {
             return stage.pause(Duration::from_millis(300)).await;
         }
         // While an operation runs, a slow producer would be taken for one that has stopped.
-        match (Writing { write: Write { over_seconds: 0, ..write }, ..writing }.run().await, strayed) {
-            (Err(error), _) => stage.tell_result(format_args!("The producer failed: {error}")),
-            (Ok(()), Some(flow)) if write.records != Records::Aborted => {
-                stage.note(Circumstance::StrayWrite);
-                let mut facts = stage.facts();
-                // Before Strait has seen the cluster again, a record with an old timestamp looks like an unsent one.
-                let looks_unsent = write.records == Records::Old
-                    && facts.has(Circumstance::Failover)
-                    && !facts.reachable.has_lasted(FIRST_LOOK, facts.now);
-                facts.strayed.extend((!looks_unsent).then_some(flow));
-            }
-            _ => {}
+        let earlier = stage.facts().records.len();
+        if let Err(error) = (Writing { write: Write { over_seconds: 0, ..write }, ..writing }).run().await {
+            stage.tell_result(format_args!("The producer failed: {error}"));
+        }
+        // A producer that fails may have written its first records.
+        let is_written = |record: &Written| record.log.site == site && record.fate == Fate::Acknowledged;
+        let has_written = stage.facts().records[earlier..].iter().any(is_written);
+        if let Some(flow) = strayed.filter(|_| has_written) {
+            stage.note(Circumstance::StrayWrite);
+            let mut facts = stage.facts();
+            // Before Strait has seen the cluster again, a record with an old timestamp looks like an unsent one.
+            let looks_unsent = write.records == Records::Old
+                && facts.has(Circumstance::Failover)
+                && !facts.reachable.has_lasted(FIRST_LOOK, facts.now);
+            facts.strayed.extend((!looks_unsent).then_some(flow));
         }
         Ok(())
     }
