@@ -437,6 +437,20 @@ impl Facts {
         self.stay += 1;
     }
 
+    /// A damaged cluster may hold an outdated offset of a group that a report names as not moved, or as not rewound.
+    pub(crate) fn excuse_named_groups(&mut self, gaps: &[String]) {
+        let gaps = if self.has(Circumstance::Damage) { gaps } else { &[] };
+        for ((group, topic), reader) in &mut self.readers {
+            let mut named = gaps.iter().filter_map(|gap| gap.strip_prefix(&format!("group {group} ")));
+            if named.clone().any(|gap| gap.starts_with("was not moved") && gap.contains(&format!("{topic}-")))
+            {
+                let logs = self.logs.iter().filter(|(id, _)| id.is_of(*topic));
+                reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
+            }
+            reader.may_skip |= named.any(|gap| gap.ends_with("Strait could not rewind it"));
+        }
+    }
+
     /// No cluster and no daemon knows of any move, so applications begin at east again.
     pub(crate) fn forget_moves(&mut self) {
         for state in self.topics.values_mut() {

@@ -633,3 +633,20 @@ fn a_removed_record_counts_as_a_reread_only_if_it_was_ahead_of_the_group() {
         assert_eq!(rereads, expected, "at {committed}, with expiry: {has_expired}");
     }
 }
+
+#[test]
+fn a_group_may_skip_records_only_if_a_report_says_that_it_was_not_rewound_after_damage() {
+    for (group, is_damaged, is_excused) in
+        [("billing", true, true), ("search", true, false), ("billing", false, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        facts.circumstances.extend(is_damaged.then_some(Circumstance::Damage));
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), 2);
+        facts.excuse_named_groups(&[format!(
+            "group {group} has members there, so Strait could not rewind it"
+        )]);
+        let expected = (!is_excused).then_some(Symptom::GroupSkipped);
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{group}, with damage: {is_damaged}");
+    }
+}

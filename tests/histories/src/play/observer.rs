@@ -207,16 +207,8 @@ impl Observer {
         if let Some(last_read) = report.operation.last_read_before_switch() {
             facts.excuse_unknown_groups(last_read);
         }
-        // A damaged cluster may hold an outdated offset of a group that the report names as not moved.
-        let is_damaged = facts.has(Circumstance::Damage);
-        for ((group, topic), reader) in &mut facts.readers {
-            let is_named = report.findings.gaps.iter().any(|gap| {
-                gap.starts_with(&format!("group {group} was not moved")) && gap.contains(&format!("{topic}-"))
-            });
-            if is_done && is_damaged && is_named {
-                let logs = facts.logs.iter().filter(|(id, _)| id.is_of(*topic));
-                reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
-            }
+        if is_done {
+            facts.excuse_named_groups(&report.findings.gaps);
         }
         // The operator has taken a topic out of the flow while its clients were away, and the report says what that has cost.
         if is_done && facts.has(Circumstance::Edit) {
