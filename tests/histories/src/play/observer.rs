@@ -1,12 +1,13 @@
 //! Gathers the facts: it reads the clusters directly, asks the daemons, and points applications to the side that Strait names.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use serde_json::Value;
 use strum::VariantArray;
+use tokio::time::Instant;
 
 use super::logs::read_logs;
 use super::rest::Rest;
@@ -18,6 +19,9 @@ use crate::history::{
     Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
 };
 use crate::world::World;
+
+/// A running daemon replaces a flow that was deleted and created again within this time.
+const RESTART_TIME: Duration = Duration::from_secs(1);
 
 /// An operation whose report has not been seen yet.
 struct RunningMove {
@@ -38,6 +42,8 @@ pub(super) struct Observer {
     awaiting_reverse: BTreeSet<Pair>,
     /// The flows that start at `latest`, and have not been seen copying yet.
     not_begun: BTreeSet<Pair>,
+    /// Those of them that have lost their state, with the first look at which they were copying. That may still be their earlier run.
+    restarting: BTreeMap<Pair, Option<Instant>>,
 }
 
 impl Observer {
@@ -51,13 +57,17 @@ impl Observer {
             unconfirmed: None,
             awaiting_reverse: BTreeSet::new(),
             not_begun,
+            restarting: BTreeMap::new(),
         }
     }
 
     /// These flows may have lost their stored state, so those that start at `latest` take the ends again.
     pub(super) fn on_state_lost(&mut self, setup: &Setup, is_affected: impl Fn(Pair) -> bool) {
         let flows = setup.flows.iter().filter(|flow| flow.starts_at_latest && is_affected(flow.pair));
-        self.not_begun.extend(flows.map(|flow| flow.pair));
+        for flow in flows {
+            self.not_begun.insert(flow.pair);
+            self.restarting.insert(flow.pair, None);
+        }
     }
 
     pub(super) fn running_move(&self) -> Option<Move> {
@@ -121,8 +131,11 @@ impl Observer {
         self.not_begun.retain(|pair| {
             // The status is still that of the old target for a moment.
             let has_remote_topics = facts.logs.keys().any(|log| log.site == pair.target);
-            !(has_remote_topics
-                && facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0))
+            let is_copying =
+                facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0);
+            let is_new_run =
+                |since: &mut Option<Instant>| since.get_or_insert_with(Instant::now).elapsed() > RESTART_TIME;
+            !(has_remote_topics && is_copying && self.restarting.get_mut(pair).is_none_or(is_new_run))
         });
         Ok(failures)
     }
