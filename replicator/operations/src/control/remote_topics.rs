@@ -157,9 +157,18 @@ impl Control {
             |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
         if self.is_derived(&id) {
             let (opposite, home) = (flow.reversed().id(), &flow.target);
+            let has_stopped =
+                status.partitions.iter().any(|one| one.topic == topic && one.state == StateName::Diverged);
+            let otherwise = match has_stopped && flow.keeps_offsets(topic) {
+                true => format!(
+                    ". If that move cannot finish because the topic has stopped, give up equal offsets on the way back: remove \
+                     `offsets` from `topic_settings` if it is set there, and run `strait flow update {id} offsets=translated`"
+                ),
+                false => String::new(),
+            };
             return conflict(&format!(
                 "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
-                 unless clients work there, and then recopy the topic with the flow {opposite}"
+                 unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}"
             ));
         }
         if flow.paused {

@@ -47,6 +47,8 @@ pub(super) struct Remedies {
     needs_failback: bool,
     /// The move that the refusal of a recopy has named.
     advised_move: Option<Move>,
+    /// That refusal, which may also say what to do if the move fails.
+    refusal: String,
 }
 
 impl Remedies {
@@ -180,12 +182,13 @@ impl Remedies {
         Ok(false)
     }
 
-    /// Changes the setting that the last report or a partition names.
+    /// Changes the setting that the last report, a partition or a refusal names.
     async fn follow_advice(&mut self, stage: &mut Stage) -> bool {
         let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
         let details =
             Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
-        let mut texts = [&summary].into_iter().chain(&details);
+        let refusal = Some(self.refusal.clone()).filter(|_| summary.starts_with("failed; drain"));
+        let mut texts = [&summary].into_iter().chain(&details).chain(&refusal);
         let words =
             texts.clone().find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
         let Some((flow, settings)) = words.split_first() else { return false };
@@ -335,7 +338,7 @@ impl Remedies {
                             self.attempts.remove(&format!("{flow} {name} {state}"));
                         }
                         self.needs_failback |= problem.contains("fail back first");
-                        self.advised_move = advised_move(&problem);
+                        (self.advised_move, self.refusal) = (advised_move(&problem), problem);
                         // The refusal has named a move, after which the recopy gets one more attempt.
                         if self.advised_move.is_some()
                             && is_second
