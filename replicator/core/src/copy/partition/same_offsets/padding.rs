@@ -89,7 +89,9 @@ impl SameOffsets {
             copied.forget_sequences();
             let padded = Some((copied.position.target_offset, copied.position.source_offset));
             copied.change_alignment(|alignment| {
-                alignment.has_no_fillers |= !alignment.is_padding;
+                // An unfinished padding has written nothing if the target already reached its goal.
+                alignment.has_no_fillers |=
+                    !alignment.is_padding || alignment.padded.is_some_and(|(from, to)| from == to);
                 (alignment.is_padding, alignment.padded) = (true, padded);
             });
         }

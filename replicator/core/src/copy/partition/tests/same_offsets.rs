@@ -303,3 +303,15 @@ fn records_that_the_target_held_before_the_padding_are_not_taken_for_fillers() {
         assert_eq!((partition.position().target_offset, padded), (begins_at, Some((begins_at, 500))));
     }
 }
+
+#[test]
+fn a_second_jump_also_spares_the_records_that_the_target_held() {
+    let extent = Some(LogExtent { log_start: 120, leader_end: 600, own_markers: None });
+    let mut partition = started(position(), false);
+    for goal in [110, 500] {
+        partition.reset_to(goal);
+        partition.resume(0);
+        partition.on_target_end(&TargetEnd { log_end: 600, extent, ..TargetEnd::default() }, 0);
+        assert_eq!(partition.position().target_offset, goal);
+    }
+}
