@@ -18,8 +18,6 @@ pub struct Arrival {
     pub was_counterpart_incomplete: bool,
     /// Where it ends without the records that clients have written since they began to arrive.
     pub end: Option<i64>,
-    /// The last offset at which a copy of a later record fills a hole of a compacted topic, until the cleaner removes it.
-    pub last_filled_hole: Option<i64>,
 }
 
 impl Arrival {
@@ -30,13 +28,9 @@ impl Arrival {
         if is_valid { by_map } else { Translated::NotCopied }
     }
 
-    /// A group may have read the originals of missing copies before the failover, which no offset at the other side shows. How many
-    /// filled holes it reads depends on the cleaner.
+    /// A group may have read the originals of missing copies before the failover, which no offset at the other side shows.
     pub fn judged(self, landing: Landing) -> Landing {
         match landing {
-            Landing::At { offset, .. } if self.last_filled_hole >= Some(offset) => {
-                Landing::At { offset, repeats: Repeats::Unknown }
-            }
             Landing::At { offset, repeats: Repeats::Nothing | Repeats::Copies(_) }
                 if self.was_counterpart_incomplete =>
             {
@@ -83,15 +77,6 @@ mod tests {
             (Arrival { lost_from: Some(9), ..intact }, Some(4), false),
         ] {
             assert_eq!(arrival.may_pass(&(4..9), copy_end), expected, "{arrival:?} and {copy_end:?}");
-        }
-    }
-
-    #[test]
-    fn repeats_are_unknown_before_a_filled_hole() {
-        let at = |repeats| Landing::At { offset: 4, repeats };
-        for (last_filled_hole, expected) in [(Some(3), Repeats::Nothing), (Some(4), Repeats::Unknown)] {
-            let arrival = Arrival { last_filled_hole, ..Arrival::default() };
-            assert_eq!(arrival.judged(at(Repeats::Nothing)), at(expected));
         }
     }
 

@@ -98,6 +98,17 @@ impl Landing {
             (landing, _) => landing,
         }
     }
+
+    /// With equal offsets, copies of the next record fill the holes of a compacted topic up to `last_hole`. How many of them a group
+    /// reads depends on the cleaner.
+    pub fn before_filled_holes(self, last_hole: Option<i64>) -> Self {
+        match self {
+            Self::At { offset, .. } if last_hole >= Some(offset) => {
+                Self::At { offset, repeats: Repeats::Unknown }
+            }
+            landing => landing,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -133,6 +144,15 @@ mod tests {
         ];
         for (own, unread, evidence, expected) in cases {
             assert_eq!(Landing::of(own, unread, evidence), expected, "{own:?}, {unread:?}, {evidence:?}");
+        }
+    }
+
+    #[test]
+    fn repeats_are_unknown_before_a_filled_hole() {
+        for (last_hole, expected) in
+            [(None, Repeats::Nothing), (Some(3), Repeats::Nothing), (Some(4), Repeats::Unknown)]
+        {
+            assert_eq!(at(4, Repeats::Nothing).before_filled_holes(last_hole), at(4, expected));
         }
     }
 

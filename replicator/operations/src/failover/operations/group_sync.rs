@@ -60,6 +60,10 @@ impl Steps {
         self.unmapped_offsets.resolve(leg, &mut landings).await?;
         let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
+        let last_holes = match leg.flow.may_keep_offsets() {
+            true => leg.stored_as(|position| position.alignment()?.last_copy).await?,
+            false => BTreeMap::new(),
+        };
         let arrived = self.arrived_at(from.other(), &readers).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
@@ -87,7 +91,11 @@ impl Steps {
                             .and_then(|there| there.offsets.get(&arrival))
                             .filter(|_| reads_at_both || translation.has_stayed(place));
                         let landing = landing.past(read_until.get(&one).max(read_there).copied());
-                        wanted.push((place, arrival, landing));
+                        wanted.push((
+                            place,
+                            arrival,
+                            landing.before_filled_holes(last_holes.get(place).copied().flatten()),
+                        ));
                     }
                     (None, Some((original, offset)))
                         if there.and_then(|there| there.offsets.get(original)) < Some(offset) =>

@@ -101,16 +101,11 @@ impl Translation {
         let own = self.out_map.translate(Way::ToTarget, asked).await?;
         let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
         let unread = self.opposite_map.next_copied(&arriving).await?;
-        let filled_holes = match self.out.flow.may_keep_offsets() {
-            true => self.out.stored_as(|position| position.alignment()?.last_copy).await?,
-            false => BTreeMap::new(),
-        };
         let mut translated = Vec::new();
         for one @ (place, offset) in asked {
             let by_map =
                 unread.get(&(self.arrival(place), *offset)).copied().unwrap_or(Translated::NotCopied);
-            let mut facts = self.facts(place);
-            facts.last_filled_hole = filled_holes.get(place).copied().flatten();
+            let facts = self.facts(place);
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
             translated.push((one.clone(), facts, own, facts.first_unread(by_map)));
         }
