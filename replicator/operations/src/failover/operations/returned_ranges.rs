@@ -263,8 +263,10 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
             AnonymousRange::UnlessOthersWrote(offsets) => offsets,
             AnonymousRange::Future(offsets) => return Ok(offsets.map(|offsets| (place, offsets))),
             AnonymousRange::NotStored => {
-                let id = leg.flow.reversed().id();
-                return Err(NotDone::not_yet(format!("{id} has yet to store where its copies begin")));
+                let (id, (topic, partition)) = (leg.flow.reversed().id(), place);
+                return Err(NotDone::not_yet(format!(
+                    "{id} has yet to store where its copies begin in {topic}-{partition}"
+                )));
             }
         };
         let others = leg.source_reader(&place).committed().without(Arc::new([NO_PRODUCER_ID].into()));
