@@ -173,6 +173,8 @@ pub(crate) struct Reader {
     pub(crate) may_skip: bool,
     /// The records that existed when a report said that the group was not moved.
     pub(crate) may_miss: BTreeSet<RecordId>,
+    /// The offsets between the end of each log and the group's commit, when a report said that the group could not be rewound.
+    pub(crate) not_rewound: BTreeMap<LogId, std::ops::Range<i64>>,
 }
 
 /// Source offsets that Strait has named as lost or unsent.
@@ -447,7 +449,14 @@ impl Facts {
                 let logs = self.logs.iter().filter(|(id, _)| id.is_of(*topic));
                 reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
             }
-            reader.may_skip |= named.any(|gap| gap.ends_with("Strait could not rewind it"));
+            if named.any(|gap| gap.ends_with("Strait could not rewind it")) {
+                let of_group =
+                    self.committed.iter().filter(|((of, log), _)| of == group && log.is_of(*topic));
+                reader.not_rewound.extend(of_group.filter_map(|((_, log), committed)| {
+                    let end = self.logs.get(log)?.entries.last().map_or(0, |last| last.offset + 1);
+                    Some((log.clone(), end..*committed))
+                }));
+            }
         }
     }
 

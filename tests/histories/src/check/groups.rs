@@ -34,15 +34,13 @@ pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> 
 
 /// The same, including the records that compaction or retention has removed at `site`. Another cluster may still have them.
 pub(super) fn rereads_before_cleanup(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
-    let is_cleaned = topic.is_compacted() || facts.has(Circumstance::Expiry);
-    let cleaned = divided(facts, group, topic, site).into_iter().filter(|_| is_cleaned).filter_map(
-        |(log, behind, ahead)| {
-            let (reader, committed) =
-                (facts.readers.get(&(group, topic))?, facts.committed.get(&(group, log.clone()))?);
-            let ever = BTreeSet::from_iter(facts.ever_at(log, *committed..=i64::MAX));
-            Some((&(&ever & &reader.read) - &behind.into_iter().chain(ahead).collect()).len())
-        },
-    );
+    let is_cleaned = |id: &RecordId| topic.is_compacted() || facts.records[*id].deleted_at.contains(&site);
+    let cleaned = divided(facts, group, topic, site).into_iter().filter_map(|(log, behind, ahead)| {
+        let (reader, committed) =
+            (facts.readers.get(&(group, topic))?, facts.committed.get(&(group, log.clone()))?);
+        let ever = BTreeSet::from_iter(facts.ever_at(log, *committed..=i64::MAX).filter(is_cleaned));
+        Some((&(&ever & &reader.read) - &behind.into_iter().chain(ahead).collect()).len())
+    });
     rereads(facts, group, topic, site) + cleaned.sum::<usize>()
 }
 
@@ -124,6 +122,11 @@ fn skipped(facts: &Facts) -> Option<Failure> {
                 || record.is_private && has_filter
                 || named.contains(id)
                 || reader.may_miss.contains(id)
+                || reader
+                    .not_rewound
+                    .get(&record.log)
+                    .zip(record.offset)
+                    .is_some_and(|(passed, at)| passed.contains(&at))
                 || !record.not_expected_at.is_empty();
             record.fate == Fate::Acknowledged
                 && !reader.read.contains(id)

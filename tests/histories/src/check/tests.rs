@@ -625,7 +625,7 @@ fn a_deleted_topic_may_return_only_if_it_was_taken_out_of_its_flow() {
 fn a_removed_record_counts_as_a_reread_only_if_it_was_ahead_of_the_group() {
     for (has_expired, committed, expected) in [(true, 1, 1), (true, 2, 0), (false, 1, 0)] {
         let mut facts = healthy(Topic::Orders);
-        facts.circumstances.extend(has_expired.then_some(Circumstance::Expiry));
+        facts.records[1].deleted_at.extend(has_expired.then_some(West));
         facts.readers.entry((Group::Billing, Topic::Orders)).or_default().read = [0, 1].into();
         facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), committed);
         set_log(&mut facts, West, 2, &[2]);
@@ -635,18 +635,23 @@ fn a_removed_record_counts_as_a_reread_only_if_it_was_ahead_of_the_group() {
 }
 
 #[test]
-fn a_group_may_skip_records_only_if_a_report_says_that_it_was_not_rewound_after_damage() {
-    for (group, is_damaged, is_excused) in
-        [("billing", true, true), ("search", true, false), ("billing", false, false)]
-    {
+fn a_group_may_skip_only_the_new_records_below_an_offset_that_a_report_says_was_not_rewound() {
+    for (group, is_damaged, kept, is_excused) in [
+        ("billing", true, 0, true),
+        ("billing", true, 1, false),
+        ("search", true, 0, false),
+        ("billing", false, 0, false),
+    ] {
         let mut facts = healthy(Topic::Orders);
         facts.circumstances.extend(is_damaged.then_some(Circumstance::Damage));
         facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
         facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), 2);
+        set_log(&mut facts, East, 0, &ALL[..kept]);
         facts.excuse_named_groups(&[format!(
             "group {group} has members there, so Strait could not rewind it"
         )]);
-        let expected = (!is_excused).then_some(Symptom::GroupSkipped);
-        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{group}, with damage: {is_damaged}");
+        set_log(&mut facts, East, 0, ALL);
+        let has_skipped = symptoms(&facts).contains(&Symptom::GroupSkipped);
+        assert_eq!(has_skipped, !is_excused, "{group}, {kept} kept, with damage: {is_damaged}");
     }
 }
