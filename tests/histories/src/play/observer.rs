@@ -7,7 +7,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::Result;
 use serde_json::Value;
 use strum::VariantArray;
-use tokio::time::Instant;
 
 use super::logs::read_logs;
 use super::rest::Rest;
@@ -43,7 +42,7 @@ pub(super) struct Observer {
     /// The flows that start at `latest`, and have not been seen copying yet.
     not_begun: BTreeSet<Pair>,
     /// Those of them that have lost their state, with the first look at which they were copying. That may still be their earlier run.
-    restarting: BTreeMap<Pair, Option<Instant>>,
+    restarting: BTreeMap<Pair, Option<Duration>>,
 }
 
 impl Observer {
@@ -105,7 +104,12 @@ impl Observer {
         self.running = None;
     }
 
-    pub(super) async fn look(&mut self, world: &World, facts: &RefCell<Facts>) -> Result<Vec<Failure>> {
+    pub(super) async fn look(
+        &mut self,
+        world: &World,
+        facts: &RefCell<Facts>,
+        now: Duration,
+    ) -> Result<Vec<Failure>> {
         self.look_for_unconfirmed(world, facts).await?;
         let mut failures = Vec::from_iter(self.look_at_earlier_move(world, facts).await?);
         failures.extend(self.look_at_move(world, facts).await?);
@@ -121,21 +125,23 @@ impl Observer {
             self.look_at_reverses(rest, facts).await?;
         }
         let facts = &mut *facts.borrow_mut();
-        for pair in &self.not_begun {
-            let behind = facts.setup.sites_behind(*pair);
-            facts.each_record(None, |record| {
-                record.may_vanish = true;
-                record.not_expected_at.extend(behind.iter().filter(|site| **site != record.log.site));
-            });
-        }
         self.not_begun.retain(|pair| {
             // The status is still that of the old target for a moment.
             let has_remote_topics = facts.logs.keys().any(|log| log.site == pair.target);
-            let is_copying =
-                facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0);
-            let is_new_run =
-                |since: &mut Option<Instant>| since.get_or_insert_with(Instant::now).elapsed() > RESTART_TIME;
-            !(has_remote_topics && is_copying && self.restarting.get_mut(pair).is_none_or(is_new_run))
+            let is_copying = has_remote_topics
+                && facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0);
+            let new_run_at = self.restarting.get_mut(pair).and_then(|since| {
+                *since = is_copying.then(|| since.unwrap_or(now));
+                since.map(|since| since + RESTART_TIME)
+            });
+            let behind = facts.setup.sites_behind(*pair);
+            facts.each_record(None, |record| {
+                if new_run_at.is_none_or(|at| record.at <= at) {
+                    record.may_vanish = true;
+                    record.not_expected_at.extend(behind.iter().filter(|site| **site != record.log.site));
+                }
+            });
+            !is_copying || new_run_at >= Some(now)
         });
         Ok(failures)
     }

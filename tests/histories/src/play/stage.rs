@@ -170,7 +170,8 @@ impl Stage {
         self.fail(
             crashed.map(|process| Failure::new(Symptom::Crash, format!("{process} exited unexpectedly"))),
         )?;
-        let mut failures = self.observer.look(&self.world, &self.shared_facts).await?;
+        let now = self.now();
+        let mut failures = self.observer.look(&self.world, &self.shared_facts, now).await?;
         self.note_calm();
         if self.world.has_living_daemon() && self.facts().has(Circumstance::Move) {
             self.facts().aware_of_moves.extend(self.world.admins().keys());
