@@ -167,20 +167,8 @@ impl Observer {
     async fn look_at_reverses(&mut self, rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
         for flow in self.awaiting_reverse.clone() {
             let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/latest"), "").await?;
-            if let Some(report) = report.filter(|report| {
-                report.operation.kind == Operation::Reverse
-                    && report.operation.flow == flow.to_string()
-                    && report.operation.state == "done"
-            }) {
-                facts
-                    .borrow_mut()
-                    .named
-                    .extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-                facts
-                    .borrow_mut()
-                    .notes
-                    .extend(report.findings.gaps.into_iter().chain(report.findings.not_covered));
-                self.awaiting_reverse.retain(|other| *other != flow);
+            if report.is_some_and(|report| note_reverse(&mut facts.borrow_mut(), flow, report)) {
+                self.awaiting_reverse.remove(&flow);
             }
         }
         Ok(())
@@ -214,6 +202,13 @@ impl Observer {
         let is_answered = follow_active_side(&rest, facts, running.asked).await?;
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";
+        // A promote waits for the reverse that Strait begins by itself, so that report may never have been seen as the latest.
+        if running.asked.operation == Operation::Promote && self.awaiting_reverse.contains(&flow) {
+            let reports: Option<Vec<Report>> = rest.get(&format!("flows/{flow}/reports"), "/reports").await?;
+            if let Some(before) = reports.into_iter().flatten().nth(1) {
+                note_reverse(&mut facts.borrow_mut(), flow, before);
+            }
+        }
         let facts = &mut *facts.borrow_mut();
         facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
@@ -274,6 +269,18 @@ impl Observer {
         (self.running, self.last_report) = (None, Some(report));
         Ok(failure)
     }
+}
+
+/// Takes in what a report names, if it is that of a finished reverse of the flow. Returns whether it is.
+fn note_reverse(facts: &mut Facts, flow: Pair, Report { operation, findings, .. }: Report) -> bool {
+    let is_reverse = operation.kind == Operation::Reverse
+        && operation.flow == flow.to_string()
+        && operation.state == "done";
+    if is_reverse {
+        facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+        facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
+    }
+    is_reverse
 }
 
 fn named(flow: Pair, loss: &Loss) -> Named {
