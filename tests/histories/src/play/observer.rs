@@ -95,9 +95,11 @@ impl Observer {
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
         );
         facts.circumstances.insert(Circumstance::Move);
-        facts
-            .circumstances
-            .extend((asked.operation == Operation::Failover).then_some(Circumstance::Failover));
+        if asked.operation == Operation::Failover {
+            facts.circumstances.insert(Circumstance::Failover);
+            // The records that the source has accepted until now count as unsent.
+            facts.forget_unseen_strays(asked.flow.source, asked.only);
+        }
     }
 
     pub(super) fn forget_move(&mut self) {
