@@ -498,7 +498,8 @@ impl Facts {
         next.take(unseen.unwrap_or(0)).for_each(|(_, record)| record.may_vanish = true);
     }
 
-    /// A cluster loses its records of `only` one topic or of all, or a failover leaves it. No look can find the stray records that it has just accepted.
+    /// A cluster loses its records of `only` one topic or of all, or a failover leaves it. No look can find the stray records that it
+    /// has just accepted.
     pub(crate) fn forget_unseen_strays(&mut self, site: Site, only: Option<Topic>) {
         const LOOK_TIME: Duration = Duration::from_secs(4);
         let mut strays = self.records.iter().filter(|record| {
