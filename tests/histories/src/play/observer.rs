@@ -204,7 +204,7 @@ impl Observer {
         let is_answered = follow_active_side(&rest, facts, running.asked).await?;
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";
-        // A promote waits for the reverse that Strait begins by itself, so that report may never have been seen as the latest.
+        // A promote waits for the reverse that Strait begins automatically, so that report may never have been seen as the latest.
         if running.asked.operation == Operation::Promote && self.awaiting_reverse.contains(&flow) {
             let reports: Option<Vec<Report>> = rest.get(&format!("flows/{flow}/reports"), "/reports").await?;
             if let Some(before) = reports.into_iter().flatten().nth(1) {
