@@ -67,6 +67,12 @@ impl Verdicts {
         }
     }
 
+    /// To be called for each new topic of the source. A cluster that was wiped allocates its producer ids again, so the id of a flow's
+    /// transactions can become an application's, and the other way round. Such a cluster has only new topics.
+    pub fn forget_transactional(&mut self) {
+        self.0.retain(|key, _| *key >= 0);
+    }
+
     pub fn learn(&mut self, verdicts: Vec<(BatchProducer, Verdict)>) {
         if self.0.len() + verdicts.len() > KNOWN_PRODUCERS {
             self.0.clear();
@@ -414,6 +420,8 @@ mod tests {
         assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), None));
         verdicts.learn(producers.classify(&source, &[flow]).expect("no third origin"));
         assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), Some(Verdict::Return)));
+        verdicts.forget_transactional();
+        assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), None));
     }
 
     #[test]

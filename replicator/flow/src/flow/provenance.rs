@@ -21,7 +21,7 @@ use super::notes::{ACTIVE, has_operation_between};
 use super::restart::restart_record;
 use super::{Leftovers, notes};
 use crate::configuration::Flow;
-use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+use crate::state_topic::{Isolation, StateError, StateTopic, StateView, after_rebuild};
 
 /// Follows both state topics, and keeps a producer id for each origin at the target.
 pub(super) struct Provenance {
@@ -311,6 +311,8 @@ impl Provenance {
     async fn read_source(&mut self) -> Result<(), StateError> {
         if self.source_state.exists().await? {
             self.source_state.catch_up(&mut self.source_view, Isolation::OutsideTransactions).await?;
+        } else if self.source_state.is_rebuilt(&self.source_view.state).await? {
+            self.source_view.state = after_rebuild(&self.source_view.state);
         }
         Ok(())
     }

@@ -41,6 +41,7 @@ use super::topic_names::{CURRENT, KNOWN, TopicNames, WITHOUT_UNDERSCORES};
 pub use document::{DamagedDocument, parse_document};
 pub(crate) use published::PublishedIds;
 pub use read::{Isolation, StateView};
+pub(crate) use recovery::{after_rebuild, is_set_apart};
 
 pub(crate) const STATE_PARTITION: i32 = 0;
 /// How long a new topic may take until it has a leader.

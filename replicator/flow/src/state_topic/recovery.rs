@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Corrections, Key, State, Value};
 use strait_wire::error_code::ErrorCode;
@@ -154,6 +155,21 @@ impl StateTopic {
         let ends = self.cluster.list_offsets(&places, at, isolation).await?;
         Ok(ends.into_iter().any(|(place, end)| end.is_ok_and(|end| written.get(&place) <= Some(&end.offset))))
     }
+}
+
+/// The records that are still true of a cluster that [was rebuilt](StateTopic::is_rebuilt). A flow may already have written to the new
+/// topics, so the producer ids that are set apart must still be recognized.
+pub(crate) fn after_rebuild(known: &State) -> State {
+    let mut kept = known.clone();
+    kept.retain(|key| {
+        !matches!(key, Key::Producer { .. } | Key::Feed { .. }) || known.get(key).is_some_and(is_set_apart)
+    });
+    kept
+}
+
+/// No cluster gives out such a producer id, so it stays the flow's own even if the target was rebuilt.
+pub(crate) fn is_set_apart(record: &Value) -> bool {
+    matches!(record, Value::Producer { producer_id, .. } if Identity::is_set_apart(*producer_id))
 }
 
 /// Ends at the target of what was copied, by source topic and partition.

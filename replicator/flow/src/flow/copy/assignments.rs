@@ -13,13 +13,17 @@ impl CopyTask {
         self.is_planned = true;
         self.shown.outdate();
         self.copied.reserve(assignments.len().saturating_sub(self.by_name.len()));
-        let mut present = vec![false; self.copied.len()];
+        let known = self.copied.len();
+        let mut present = vec![false; known];
         for assignment in assignments {
             let index = self.assign(assignment);
             match present.get_mut(index) {
                 Some(seen) => *seen = true,
                 None => present.resize(index + 1, true),
             }
+        }
+        if self.copied.len() > known {
+            self.verdicts.forget_transactional();
         }
         for (index, present) in present.into_iter().enumerate() {
             if !present {

@@ -8,12 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex as StdMutex, PoisonError};
 use std::time::Duration;
 
-use strait_replicator_core::copy::Identity;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
 use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, Owner, State, Value};
+use strait_replicator_core::state_record::{Owner, State};
 use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
@@ -21,7 +20,9 @@ use tracing::{error, info, warn};
 
 use super::notes;
 use super::settings::FlowSettings;
-use crate::state_topic::{Isolation, PublishedIds, StateError, StateTopic, StateView};
+use crate::state_topic::{
+    Isolation, PublishedIds, StateError, StateTopic, StateView, after_rebuild, is_set_apart,
+};
 use crate::status::{DaemonStatus, Subject};
 use liveness::OwnerLiveness;
 
@@ -391,14 +392,8 @@ impl Renewed {
             "the target has lost this flow's stored state, such as its replication positions; Strait is writing that state to the state \
              topic again"
         );
-        let (is_rebuilt, mut known) = (state.is_rebuilt(&self.view.state).await?, self.view.state.clone());
-        if is_rebuilt {
-            // The flow may already have written to the new topics, and must recognize those batches.
-            known.retain(|key| {
-                !matches!(key, Key::Producer { .. } | Key::Feed { .. })
-                    || self.view.state.get(key).is_some_and(is_set_apart)
-            });
-        }
+        let is_rebuilt = state.is_rebuilt(&self.view.state).await?;
+        let known = if is_rebuilt { after_rebuild(&self.view.state) } else { self.view.state.clone() };
         self.view.replace(state.restore(&known, &parts).await?);
         for claim in &self.claims {
             claim.lease.send_if_modified(|lease| {
@@ -409,11 +404,6 @@ impl Renewed {
         }
         Ok(())
     }
-}
-
-/// No cluster gives out such a producer id, so it stays the flow's own even if the target was rebuilt.
-fn is_set_apart(record: &Value) -> bool {
-    matches!(record, Value::Producer { producer_id, .. } if Identity::is_set_apart(*producer_id))
 }
 
 impl Claim {
