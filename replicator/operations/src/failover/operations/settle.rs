@@ -12,7 +12,7 @@ use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 
-use super::deleted_topics::begin_recreated;
+use super::deleted_topics::{begin_recreated, mark_leftovers};
 use super::export::export;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
@@ -162,9 +162,12 @@ fn place_of(unsent: &UnsentPartition) -> Place {
     (unsent.topic.clone(), unsent.partition)
 }
 
-/// Lets the flow copy the records to the end of their remote partitions, and stops it again.
+/// Lets the flow copy the records to the end of their remote partitions, and stops it again. A topic that was deleted at the target stays
+/// deleted, so its unsent records stay in the original.
 async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
-    let unsent = &unsent_of(findings).to_vec();
+    let copied = BTreeSet::from_iter(leg.listed_topics().await?);
+    let unsent =
+        &Vec::from_iter(unsent_of(findings).iter().filter(|one| copied.contains(&one.topic)).cloned());
     let ends: Offsets = unsent.iter().map(|one| (place_of(one), one.last_offset + 1)).collect();
     // Until the repair has ended, the stored positions refer to records that the source has lost.
     let is_repairing =
@@ -173,6 +176,7 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
     if left > 0 || is_repairing {
         let prepare = async || {
             steps.finish_repair().await?;
+            mark_leftovers(steps, findings).await?;
             pass_returned(steps, Direction::Forward, findings).await?;
             skip(leg, outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?).await
         };
@@ -182,7 +186,7 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
     }
     steps.stop_forward().await?;
     steps.offset_maps.forget().await;
-    let (records, target) = (findings.unsent_records().unwrap_or(0), &leg.flow.target);
+    let (records, target) = (unsent.iter().map(|one| one.records).sum::<u64>(), &leg.flow.target);
     changed(match has_compacted(leg, unsent).await? {
         false => format!("{records} records were appended at {target}"),
         true => format!(
