@@ -217,6 +217,11 @@ impl Leg {
         &self.selection
     }
 
+    /// Whether a move has found that the remote topic of this topic was deleted.
+    pub(super) fn is_leftover(&self, topic: &str) -> bool {
+        self.leftovers.contains(topic)
+    }
+
     /// Topics of applications that the flow copies.
     pub(super) async fn topics(&self) -> Result<Vec<String>, NotDone> {
         self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;

@@ -77,6 +77,7 @@ impl Translation {
     /// may have been refilled, or the other side may have lost the group's offset, together with the topic or with its state.
     pub(super) fn may_have_read_further(&self, arrival: &Place) -> bool {
         self.lost_from(arrival).is_some()
+            || self.opposite.is_leftover(&arrival.0)
             || self.recreated.contains(&self.opposite.remote_topic(&arrival.0))
             || self.switch_point.as_ref().is_some_and(|point| point.operation.is_empty())
     }
