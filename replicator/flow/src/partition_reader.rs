@@ -1,5 +1,7 @@
 //! One partition of any topic, read batch by batch beside the copy tasks: internal topics, and what must be looked up.
 
+// The next record behind markers and aborted batches.
+mod first_record;
 // The first questions of many readers, asked together.
 mod read_ahead;
 
@@ -18,6 +20,7 @@ use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use tracing::warn;
 
+pub use first_record::first_in;
 pub use read_ahead::ReadAhead;
 
 const FETCH_BYTES: i32 = 4 << 20;

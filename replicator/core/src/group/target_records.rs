@@ -49,11 +49,8 @@ impl MapAnswers {
     }
 
     /// The offset behind the original, if the group stands between two copies, as at a marker. Whatever follows the first copy has reached
-    /// the target after its original. A group that stands before the copy of the target's offset 0 continues there.
+    /// the target after its original.
     fn between_copies(&self) -> Option<i64> {
-        if self.opposite == Translated::Exact(0) {
-            return Some(0);
-        }
         let original = self.preceding?.exact()?;
         (original < self.opposite.exact()?).then_some(original + 1)
     }
@@ -67,6 +64,14 @@ impl MapAnswers {
 }
 
 impl TargetRecords {
+    /// Whether the group stands before the first copy. The maps do not say whether only markers lie in between, or records that were
+    /// never copied, so the caller has to ask again with the offset of the group's next record.
+    pub fn needs_next_record(self, answers: MapAnswers) -> bool {
+        self.have_clients_moved
+            && answers.opposite.exact().is_some()
+            && self.translate(answers) == Translated::NoMapping
+    }
+
     /// The offset that the periodic sync commits.
     pub fn translate(self, answers: MapAnswers) -> Translated {
         let MapAnswers { own, opposite, is_own_copy, .. } = answers;
@@ -189,9 +194,10 @@ mod tests {
                 ..MapAnswers::new(NoMapping, Exact(5))
             };
             assert_eq!(moved.translate(answers), expected, "{preceding} {following}");
+            assert_eq!(moved.needs_next_record(answers), expected == NoMapping, "{preceding} {following}");
         }
-        // A marker precedes the first copy.
+        // Records that were never copied can also precede the copy of offset 0.
         let first = MapAnswers { following: Some(Exact(0)), ..MapAnswers::new(NoMapping, Exact(0)) };
-        assert_eq!(moved.translate(first), Exact(0));
+        assert!(moved.translate(first) == NoMapping && moved.needs_next_record(first));
     }
 }

@@ -84,7 +84,7 @@ pub struct TranslatedTopic {
 #[derive(Debug)]
 pub struct TranslatedPartition {
     pub source_offset: i64,
-    /// The offset that was translated. It is the source's log start if the record at `source_offset` was deleted before the copy began.
+    /// The offset that was translated. It is that of the group's next record if `source_offset` has neither a record nor a translation.
     pub(crate) readable_offset: i64,
     pub metadata: String,
     pub translated: Translated,

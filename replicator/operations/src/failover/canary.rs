@@ -12,11 +12,10 @@ use strait_replicator_core::rename::canary_topic;
 use strait_replicator_flow::clock::{elapsed_ms, unix_ms};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::create_topic::{Wishes, create_missing_topic};
-use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FailoverContext;
-use super::records::first_in;
 
 /// The topic and the group of canaries that stay on their side.
 const LOCAL: &str = "__strait_drill";

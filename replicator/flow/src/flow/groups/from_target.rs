@@ -27,6 +27,8 @@ pub(super) struct FromTarget {
     own_copies: BTreeMap<String, BTreeSet<i32>>,
     /// Copies that the flow does not select, and whose offsets become those of their originals at the target.
     pub(super) originals: BTreeMap<String, String>,
+    /// The partitions with an offset that [only the log](TargetRecords::needs_next_record) can translate.
+    pub(super) in_doubt: BTreeSet<(String, i32)>,
 }
 
 impl FromTarget {
@@ -45,7 +47,9 @@ impl FromTarget {
             .and_then(|of_topic| of_topic.get(&partition)?.as_slice().first()?.offset());
         answers.is_own_copy =
             self.own_copies.get(topic).is_some_and(|partitions| partitions.contains(&partition));
-        self.records.get(topic).map_or(own, |records| records.translate(answers))
+        let Some(records) = self.records.get(topic) else { return own };
+        self.in_doubt.extend(records.needs_next_record(answers).then(|| (topic.to_owned(), partition)));
+        records.translate(answers)
     }
 }
 
@@ -125,7 +129,16 @@ impl GroupTask {
                 .await?;
         }
         originals.retain(|topic, _| opposite.contains_key(topic));
-        Ok(FromTarget { records, opposite, following, preceding, own_ends, own_copies, originals })
+        Ok(FromTarget {
+            records,
+            opposite,
+            following,
+            preceding,
+            own_ends,
+            own_copies,
+            originals,
+            in_doubt: BTreeSet::new(),
+        })
     }
 
     /// An offset of the target holds a copy of ours if it is the translation of its own translation.

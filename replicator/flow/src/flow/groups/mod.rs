@@ -11,6 +11,8 @@ mod from_target;
 mod questions;
 // Groups and their offsets at the source.
 mod source_offsets;
+// The next record of a group whose offset has no translation.
+mod next_record;
 // One round over all groups, some at a time.
 mod sync_round;
 

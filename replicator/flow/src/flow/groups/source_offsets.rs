@@ -2,17 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use strait_client::{
-    ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing, IsolationLevel, ListOffsetsAt,
-};
+use strait_client::{ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing};
 use strait_replicator_core::group::{
     ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated, fitted,
 };
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
 
+use super::next_record::pass_unreadable;
 use super::{Direction, GroupTask, Groups, Side, SyncError};
 use crate::status::{TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups};
 
@@ -63,8 +61,6 @@ impl SourceGroup {
 
 /// Kafka's word for a committed offset that says there is none.
 const NO_OFFSET: i64 = -1;
-/// A partition without a leader must not hold the round up for longer.
-const LOG_START_LIMIT: Duration = Duration::from_secs(2);
 
 /// Each with its source topic and its index.
 fn partitions_of(
@@ -186,9 +182,10 @@ impl GroupTask {
         groups: Vec<SourceGroup>,
         asks_source: bool,
     ) -> Result<Vec<TranslatedGroup>, SyncError> {
-        let mut groups = self.translate_by_maps(groups, asks_source).await?;
-        if asks_source && self.pass_deleted_records(&mut groups).await {
-            let again = self.translate_by_maps(groups.iter().map(SourceGroup::known).collect(), true).await?;
+        let (mut groups, in_doubt) = self.translate_by_maps(groups, asks_source).await?;
+        if asks_source && pass_unreadable(&self.context.source, partitions_of(&mut groups), &in_doubt).await {
+            let (again, _) =
+                self.translate_by_maps(groups.iter().map(SourceGroup::known).collect(), true).await?;
             for ((_, _, first), (_, _, second)) in
                 partitions_of(&mut groups).zip(partitions_of(&mut { again }))
             {
@@ -198,35 +195,12 @@ impl GroupTask {
         Ok(groups)
     }
 
-    /// An offset has no translation if the source deleted its record before the copy began. The next record that the group can read is
-    /// then the one at the log start. Returns whether there is such an offset.
-    async fn pass_deleted_records(&self, groups: &mut [TranslatedGroup]) -> bool {
-        let untranslated = partitions_of(groups).filter(|(.., one)| one.translated == Translated::NoMapping);
-        let untranslated =
-            Vec::from_iter(untranslated.map(|(topic, partition, one)| ((topic.to_owned(), partition), one)));
-        let places = Vec::from_iter(BTreeSet::from_iter(untranslated.iter().map(|(place, _)| place.clone())));
-        if places.is_empty() {
-            return false;
-        }
-        let (at, isolation) = (ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted);
-        let starts = self.context.source.list_offsets_within(LOG_START_LIMIT, &places, at, isolation).await;
-        let starts = BTreeMap::from_iter(
-            starts.into_iter().flatten().filter_map(|(place, start)| Some((place, start.ok()?.offset))),
-        );
-        let mut has_passed = false;
-        for (place, one) in untranslated {
-            if let Some(&start) = starts.get(&place).filter(|start| **start > one.readable_offset) {
-                (one.readable_offset, has_passed) = (start, true);
-            }
-        }
-        has_passed
-    }
-
+    /// Also returns the partitions in which only the log can translate an offset.
     async fn translate_by_maps(
         &self,
         groups: Vec<SourceGroup>,
         asks_source: bool,
-    ) -> Result<Vec<TranslatedGroup>, SyncError> {
+    ) -> Result<(Vec<TranslatedGroup>, BTreeSet<(String, i32)>), SyncError> {
         let mut asked: ByPartition<Vec<i64>> = ByPartition::new();
         for (topic, partitions) in groups.iter().flat_map(|group| &group.offsets) {
             let of_topic = asked.entry(topic.clone()).or_default();
@@ -264,7 +238,7 @@ impl GroupTask {
             });
             TranslatedGroup { topics: topics.collect(), id: group.id, is_memberless: group.is_memberless }
         });
-        Ok(translated.collect())
+        Ok((translated.collect(), from_target.in_doubt))
     }
 
     /// What the offset map does not say of an offset.

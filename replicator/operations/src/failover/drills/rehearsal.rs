@@ -10,7 +10,7 @@ use strait_failover::report::Drill;
 use strait_replicator_core::matching::{Likeness, Timestamps};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{FlowHandle, GroupQuestion, Groups};
-use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use strait_replicator_flow::status::GroupPartitionStatus;
 use tokio::time::{Instant, timeout};
 
@@ -18,7 +18,6 @@ use super::step::{Found, add, told};
 use crate::failover::FailoverContext;
 use crate::failover::canary::{self, CanaryError};
 use crate::failover::readiness::Evaluations;
-use crate::failover::records::first_in;
 use crate::failover::verification::Verifications;
 
 /// For each step.

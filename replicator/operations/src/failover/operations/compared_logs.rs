@@ -13,14 +13,13 @@ use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
-use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use strait_wire::batch::Record;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
-use crate::failover::records::first_in;
 
 /// The partitions of a flow's source, and their copies.
 pub(super) struct ComparedLogs<'a> {

@@ -13,6 +13,7 @@ use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::group::landing::{Landing, Repeats};
 use strait_replicator_flow::flow::Direction::ToSource;
+use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
@@ -26,7 +27,6 @@ use super::waiting::Waiting;
 use super::rewinds;
 use super::steps::Steps;
 use super::translation::Translation;
-use crate::failover::records::first_in;
 
 /// How long an operation waits for facts about groups that it can do without.
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);

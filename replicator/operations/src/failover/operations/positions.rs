@@ -13,6 +13,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{lacks_latest_ends, reopened_record};
+use strait_replicator_flow::partition_reader::first_in;
 use strait_wire::ids::Uuid;
 
 use super::deleted_topics::recreated_partitions;
@@ -23,7 +24,6 @@ use super::settle;
 use super::settle::compacted_topics;
 use super::starting::Starting;
 use super::steps::Steps;
-use crate::failover::records::first_in;
 
 /// The positions that a flow needs.
 #[derive(Default)]

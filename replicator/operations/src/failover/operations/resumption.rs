@@ -9,12 +9,12 @@ use strait_failover::unsent_range::UnsentRange;
 use strait_replicator_core::copy::{PartitionLedger, StateName, StoredLoss};
 use strait_replicator_core::state_record::{State, StoredPosition};
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_flow::partition_reader::first_in;
 
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_each, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
-use crate::failover::records::first_in;
 
 /// Moves each position over its returned range, unless a record before that range has yet to be copied. The flow must be held.
 pub(super) async fn pass_returned(

@@ -12,7 +12,7 @@ use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Direction::ToTarget;
 use strait_replicator_flow::last_failure::LastFailure;
-use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
+use strait_replicator_flow::partition_reader::{Leader, PartitionReader, first_in};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
@@ -21,7 +21,7 @@ use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, places_of, read_each, s
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
-use crate::failover::records::{NO_PRODUCER_ID, first_in};
+use crate::failover::records::NO_PRODUCER_ID;
 
 /// By topic: its id, and the range of each partition.
 type Stored = BTreeMap<String, (String, BTreeMap<i32, ReturnedRange>)>;

@@ -9,6 +9,7 @@ use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::state_topic::Isolation;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, error};
@@ -19,7 +20,7 @@ use super::progress::{Offsets, Place, named, producers_in, read_each, starts_at}
 use super::steps::Steps;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
-use crate::failover::records::{NO_PRODUCER_ID, first_in};
+use crate::failover::records::NO_PRODUCER_ID;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 const LOOK_LIMIT: Duration = Duration::from_secs(20);

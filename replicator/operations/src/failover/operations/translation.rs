@@ -12,7 +12,7 @@ use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
 use strait_replicator_flow::flow::Direction as Way;
-use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use tokio::sync::OnceCell;
 
 use super::offset_map::{Asked, OffsetMap};
@@ -20,7 +20,6 @@ use super::outcome::NotDone;
 use super::progress::{Leg, Place, ends_at, read_each, read_from};
 
 use super::steps::Steps;
-use crate::failover::records::first_in;
 
 /// Records that are read again are counted only in a range of at most this many offsets.
 const MOST_COUNTED_OFFSETS: i64 = 5_000_000;
