@@ -14,7 +14,7 @@ pub struct Arrival {
     pub lost_from: Option<i64>,
     /// Its counterpart at the side that groups leave was deleted and created again.
     pub is_counterpart_recreated: bool,
-    /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them.
+    /// That counterpart lacked records that groups may have read before they moved to it, because it had lost their copies or a filter had dropped them.
     pub was_counterpart_incomplete: bool,
     /// Where it ends without the records that clients have written since they began to arrive.
     pub end: Option<i64>,
@@ -28,7 +28,7 @@ impl Arrival {
         if is_valid { by_map } else { Translated::NotCopied }
     }
 
-    /// A group may have read the originals of missing copies before the failover, which no offset at the other side shows.
+    /// A group may have read the originals of missing copies before the earlier move, which no offset at the other side shows.
     pub fn judged(self, landing: Landing) -> Landing {
         match landing {
             Landing::At { offset, repeats: Repeats::Nothing | Repeats::Copies(_) }
