@@ -12,6 +12,7 @@ use strait_replicator_core::state_record::State;
 use strait_replicator_flow::state_topic::Isolation;
 
 use super::export::EXPORTED;
+use super::offset_map::Asked;
 use super::outcome::{NotDone, counted};
 use super::progress::{Leg, Offsets, named, newest_positions, places_of, read_each, read_from, selection_of};
 use super::steps::Steps;
@@ -59,17 +60,32 @@ impl Steps {
         Ok(accounts.collect())
     }
 
-    /// The accounts of a failover, which cannot ask the source. Other records may have taken the offsets that a log has lost.
+    /// The accounts of a failover, which cannot ask the source. They end at the first record that either cluster is known to have lost.
     pub(super) async fn accounts_without_source(&self) -> Result<Vec<PartitionAccount>, NotDone> {
         let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
         let known = self.state(&alias);
         let state = known.read(&target, &alias, Isolation::OutsideTransactions).await?;
-        let truncated =
+        let mut intact_until =
             Offsets::from_iter(newest_positions(&state, &self.id).filter_map(|(place, position)| {
                 Some((place, position.lost_at_source()?.min(position.source_offset)))
             }));
+        let (flow, point) = (self.flow()?, self.switch_point()?);
+        let policy = selection_of(&flow)?.policy;
+        let kept_ends =
+            Asked::from_iter(newest_positions(&state, &self.id).filter_map(|(place, position)| {
+                let short_end =
+                    point.short_end(&(policy.remote_topic(flow.name_of_source(), &place.0), place.1));
+                Some((place, short_end.into_iter().chain(position.lost_at_target()).min()?))
+            }));
         drop(state);
-        self.accounts(Direction::Forward, &truncated, None).await
+        if !kept_ends.is_empty() {
+            let first_lost = self.offset_map(Direction::Forward).await?.next_copied(&kept_ends).await?;
+            for end in kept_ends {
+                let offset = first_lost.get(&end).and_then(|original| original.offset()).unwrap_or(0);
+                intact_until.entry(end.0).and_modify(|until| *until = offset.min(*until)).or_insert(offset);
+            }
+        }
+        self.accounts(Direction::Forward, &intact_until, None).await
     }
 
     /// A failover opens partitions whose copy has stopped because it no longer matches the source. Once the flow is held, nothing shows them.
