@@ -153,6 +153,16 @@ impl Round {
         self.moves.push(GroupMove { skipped, read_unsent, ..as_moved(state, reason) });
     }
 
+    /// Takes in the errors with which the other side has answered the commits of some groups.
+    pub fn refuse(&mut self, errors: &BTreeMap<String, String>) {
+        for moved in &mut self.moves {
+            let Some(error) = errors.get(&moved.group) else { continue };
+            moved.state = GroupState::Failed.as_str().to_owned();
+            (moved.reason, moved.skipped) = (format!("its commit was refused: {error}"), None);
+            self.held.push(format!("{} ({})", moved.group, moved.reason));
+        }
+    }
+
     fn add_repeats(&mut self, place: &Place, repeats: Repeats) {
         if repeats == Repeats::Nothing {
             return;
@@ -233,6 +243,18 @@ mod tests {
                 (round.moves[0].state.as_str(), offset, !round.held.is_empty()),
                 (state, committed, is_held)
             );
+        }
+    }
+
+    #[test]
+    fn only_a_group_whose_commit_is_refused_has_failed() {
+        for (refused, state, skipped, held) in
+            [("billing", "failed", None, 1), ("search", "synced", Some(0), 0)]
+        {
+            let mut round = add(Round::default(), None, at(7), None);
+            round.refuse(&[(refused.to_owned(), "GROUP_AUTHORIZATION_FAILED".to_owned())].into());
+            let moved = &round.moves[0];
+            assert_eq!((moved.state.as_str(), moved.skipped, round.held.len()), (state, skipped, held));
         }
     }
 

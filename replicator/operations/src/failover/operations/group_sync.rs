@@ -17,7 +17,7 @@ use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
-use super::group_commit::commit;
+use super::group_commit::{commit, commit_each};
 use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
@@ -122,7 +122,7 @@ impl Steps {
             let before = earlier.get(&reader.id).map(|index| &findings.groups[*index]);
             round.add(reader, there, wanted, before);
         }
-        commit(&leg.target, &leg.flow.target, &round.commits).await?;
+        round.refuse(&commit_each(&leg.target, &leg.flow.target, &round.commits).await?);
         findings.groups.clone_from(&round.moves);
         if !round.held.is_empty() {
             let held = listed(&round.held);
