@@ -42,6 +42,11 @@ impl Translated {
         self.into()
     }
 
+    /// The translation into a log that has lost its records from `kept_end` on.
+    pub fn up_to(self, kept_end: i64) -> Self {
+        if self.offset() > Some(kept_end) { Self::NotYetCopied(kept_end) } else { self }
+    }
+
     /// Keeps a group where the target has it, if it has read nothing at the source and offsets are synced in both directions. The opposite
     /// flow commits offset 0 for records that the source has lost, which must not move the group past those records at the target.
     pub fn unless_ahead_of(self, committed: Option<i64>) -> Self {

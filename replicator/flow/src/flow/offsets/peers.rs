@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use strait_client::{Cluster, Metadata};
 use strait_replicator_core::copy::{StateName, StoredLoss, feeds_of};
-use strait_replicator_core::group::{TargetRecords, Translated};
+use strait_replicator_core::group::{ByPartition, TargetRecords, Translated};
 use strait_replicator_core::offset_map::{Bound, Located, OffsetMap, StoredChunk, Translation};
 use strait_replicator_core::ownership::living_owner;
 use strait_replicator_core::shares::Shard;
@@ -271,6 +271,19 @@ impl PeerOffsets {
             }
         }
         Ok(answers)
+    }
+
+    /// A map still has the originals that the source has lost, and other records take their offsets. The copy counts as ending before them.
+    pub(super) async fn leave_out_lost_originals(&self, originals: &mut ByPartition<Vec<Translated>>) {
+        let state = &self.known.lock().await.view.state;
+        for (topic, partitions) in originals {
+            for (partition, answers) in partitions.iter_mut() {
+                let position = self.position(state, &TopicPartition::new(topic, *partition));
+                if let Some(lost_from) = position.and_then(StoredPosition::lost_at_source) {
+                    answers.iter_mut().for_each(|answer| *answer = answer.up_to(lost_from));
+                }
+            }
+        }
     }
 
     /// Those of these pairs of a source topic and a remote topic that the flow has copied, according to the last read.

@@ -47,8 +47,7 @@ impl Answer {
     pub(in crate::flow) fn within(self, direction: Direction, kept_end: Option<i64>) -> Self {
         let Some(end) = kept_end.filter(|_| direction == Direction::ToTarget) else { return self };
         match self {
-            Self::Known(known) if known.offset() > kept_end => Self::Known(Translated::NotYetCopied(end)),
-            Self::Known(_) => self,
+            Self::Known(known) => Self::Known(known.up_to(end)),
             Self::Chunk(_) | Self::Stored(_) => Self::Known(Translated::NoMapping),
         }
     }

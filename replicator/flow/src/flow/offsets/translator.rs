@@ -180,6 +180,7 @@ impl Translator {
             let answers = peers.copied_from(&asked, sought, asks_target).await?;
             self.finish_all(Direction::ToSource, asked, answers, &mut translated).await;
         }
+        peers.leave_out_lost_originals(&mut translated).await;
         Ok(in_turn(translated))
     }
 
