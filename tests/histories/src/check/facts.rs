@@ -275,6 +275,8 @@ pub(crate) struct Facts {
     /// The groups that a running move has sent on before their offsets, each with its `known_since` or `resumed_at`. The report decides whether
     /// the move could know of them.
     pub(crate) early_starts: Vec<(Option<SystemTime>, Failure)>,
+    /// The clusters that have refused Strait's commits of offsets for some time.
+    pub(crate) refused_commits_at: BTreeSet<Site>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
@@ -361,6 +363,7 @@ impl Facts {
             named: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
             early_starts: Vec::new(),
+            refused_commits_at: BTreeSet::new(),
             notes: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
@@ -550,6 +553,19 @@ impl Facts {
     /// at once.
     pub(crate) fn excuse_unknown_groups(&mut self, last_read: SystemTime) {
         self.early_starts.retain(|(known_since, _)| *known_since <= Some(last_read));
+    }
+
+    /// No move can bring the offsets of a group to a cluster that keeps refusing them. A report has named this group as failed.
+    pub(crate) fn excuse_refused_group(&mut self, name: &str, site: Site) {
+        if !self.refused_commits_at.contains(&site) {
+            return;
+        }
+        self.early_starts.retain(|(_, Failure { detail, .. })| {
+            !detail.starts_with(&format!("{name} ")) || !detail.contains(&format!(" at {site} "))
+        });
+        for (_, reader) in self.readers.iter_mut().filter(|((group, _), _)| group.to_string() == name) {
+            reader.committed.take_if(|(_, committed_at)| *committed_at != site);
+        }
     }
 
     /// Notes what the producer was told about a record, and about its transaction if it has one.

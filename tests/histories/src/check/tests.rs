@@ -655,3 +655,22 @@ fn a_group_may_skip_only_the_new_records_below_an_offset_that_a_report_says_was_
         assert_eq!(has_skipped, !is_excused, "{group}, {kept} kept, with damage: {is_damaged}");
     }
 }
+
+#[test]
+fn a_failed_group_is_excused_only_if_its_destination_has_refused_commits() {
+    for (named, refusing, is_excused) in
+        [("billing", West, true), ("search", West, false), ("billing", East, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        move_clients(&mut facts, Topic::Orders);
+        let early = check_start_of_read(&facts, Group::Billing, Topic::Orders, true).expect("an early start");
+        facts.early_starts.push((None, early));
+        facts.refused_commits_at.insert(refusing);
+        facts.excuse_refused_group(named, West);
+        let expected =
+            if is_excused { &[][..] } else { &[Symptom::GroupLostOffset, Symptom::GroupSentEarly] };
+        assert_eq!(symptoms(&facts), expected, "{named}, {refusing}");
+    }
+}

@@ -38,6 +38,9 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
             lines.refuse(site, refusal);
             stage.note(Circumstance::Refusal);
             stage.facts().troubled_topics.extend(refusal.topic);
+            if refusal.api_key == ApiKey::OFFSET_COMMIT.0 && refusal.seconds.is_some() {
+                stage.facts().refused_commits_at.insert(site);
+            }
             if refusal.takes_effect && refusal.api_key == ApiKey::PRODUCE.0 {
                 *stage.facts().unacknowledged_seconds.entry(site).or_default() +=
                     refusal.seconds.unwrap_or(0);

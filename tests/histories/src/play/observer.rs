@@ -225,6 +225,9 @@ impl Observer {
         }
         if is_done {
             facts.excuse_named_groups(&report.findings.gaps);
+            for failed in report.findings.groups.iter().filter(|moved| moved.state == "failed") {
+                facts.excuse_refused_group(&failed.group, running.asked.destination());
+            }
         }
         // The operator has taken a topic out of the flow while its clients were away, and the report says what that has cost.
         if is_done && facts.has(Circumstance::Edit) {
