@@ -44,6 +44,20 @@ pub(super) fn rereads_before_cleanup(facts: &Facts, group: Group, topic: Topic, 
     rereads(facts, group, topic, site) + cleaned.sum::<usize>()
 }
 
+/// Whether a group's next record is one that `initial_offset = "latest"` has kept from `destination`, so that no offset there is right.
+pub(super) fn stands_before_copy(facts: &Facts, destination: Site) -> bool {
+    let copied = facts.ever_copied();
+    let is_left_out =
+        |id: &RecordId| facts.records[*id].not_expected_at.contains(&destination) && !copied.contains(id);
+    facts.has(Circumstance::Latest)
+        && facts.readers.keys().any(|&(group, topic)| {
+            divided(facts, group, topic, facts.topics[&topic].consumers_at).iter().any(|(log, _, ahead)| {
+                facts.committed.contains_key(&(group, (*log).clone()))
+                    && ahead.first().is_some_and(is_left_out)
+            })
+        })
+}
+
 /// Checks a group that begins to read at another cluster than before. `is_planned_move_running` says whether Strait has sent
 /// it there during a promote or failback.
 pub(crate) fn check_start_of_read(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::PartitionAccount;
-use super::groups::{rereads, rereads_before_cleanup};
+use super::groups::{rereads, rereads_before_cleanup, stands_before_copy};
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
@@ -251,7 +251,8 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
         .into_iter()
         .any(|one| facts.has(one))
-        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets);
+        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets)
+        || stands_before_copy(facts, asked.destination());
     is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
 }
 

@@ -674,3 +674,15 @@ fn a_failed_group_is_excused_only_if_its_destination_has_refused_commits() {
         assert_eq!(symptoms(&facts), expected, "{named}, {refusing}");
     }
 }
+
+#[test]
+fn only_a_group_before_the_start_of_a_copy_may_keep_a_healthy_move_from_passing() {
+    for (starts_at_latest, committed, is_excused) in [(true, 0, true), (true, 1, false), (false, 0, false)] {
+        let mut facts = copied(Topic::Orders, &[1, 2]);
+        facts.circumstances.extend(starts_at_latest.then_some(Circumstance::Latest));
+        facts.each_record(None, |record| _ = record.not_expected_at.insert(West));
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), committed);
+        assert_eq!(groups::stands_before_copy(&facts, West), is_excused, "{starts_at_latest}, {committed}");
+    }
+}
