@@ -14,8 +14,10 @@ pub struct Arrival {
     pub lost_from: Option<i64>,
     /// Its counterpart at the side that groups leave was deleted and created again.
     pub is_counterpart_recreated: bool,
-    /// That counterpart lacked records that groups may have read before they moved to it, because it had lost their copies or a filter had dropped them.
+    /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them.
     pub was_counterpart_incomplete: bool,
+    /// A filter has kept some of its records from that counterpart.
+    pub is_filtered: bool,
     /// Where it ends without the records that clients have written since they began to arrive.
     pub end: Option<i64>,
 }
@@ -28,11 +30,12 @@ impl Arrival {
         if is_valid { by_map } else { Translated::NotCopied }
     }
 
-    /// A group may have read the originals of missing copies before the earlier move, which no offset at the other side shows.
-    pub fn judged(self, landing: Landing) -> Landing {
+    /// A group may have read the originals of missing copies before the earlier move, which no offset at the other side shows. With a filter, that
+    /// concerns every group that still has `unread` originals, because a late commit or a two-way move can have taken it backwards.
+    pub fn judged(self, landing: Landing, unread: Translated) -> Landing {
         match landing {
             Landing::At { offset, repeats: Repeats::Nothing | Repeats::Copies(_) }
-                if self.was_counterpart_incomplete =>
+                if self.was_counterpart_incomplete || self.is_filtered && unread.exact().is_some() =>
             {
                 Landing::At { offset, repeats: Repeats::Unknown }
             }
@@ -90,9 +93,13 @@ mod tests {
             (true, Repeats::Originals(4..6), Repeats::Originals(4..6)),
         ] {
             assert_eq!(
-                Arrival { was_counterpart_incomplete, ..Arrival::default() }.judged(at(repeats)),
+                Arrival { was_counterpart_incomplete, ..Arrival::default() }
+                    .judged(at(repeats), Translated::Exact(4)),
                 at(expected)
             );
         }
+        let filtered = Arrival { is_filtered: true, ..Arrival::default() };
+        assert_eq!(filtered.judged(at(Repeats::Nothing), Translated::Exact(4)), at(Repeats::Unknown));
+        assert_eq!(filtered.judged(at(Repeats::Nothing), Translated::NotYetCopied(4)), at(Repeats::Nothing));
     }
 }

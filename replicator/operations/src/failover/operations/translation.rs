@@ -39,8 +39,6 @@ pub(super) struct Translation {
     opened_at: Option<SwitchPoint>,
     /// The move drops or exports the records that a failover has left unsent, so no group has to read them.
     pub(super) leaves_unsent_out: bool,
-    /// A move between two-way flows can take a group backwards, to records that it had read.
-    is_two_way: bool,
     /// The producers that have brought records of third clusters to the other side. No move leaves those out.
     passing: OnceCell<Arc<BTreeSet<i64>>>,
 }
@@ -59,7 +57,6 @@ impl Translation {
             repair: steps.pending_repair()?.filter(|_| is_back),
             recreated: if is_back { steps.recreated_topics().await? } else { BTreeSet::new() },
             leaves_unsent_out: matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
-            is_two_way: steps.was_two_way()?,
             passing: OnceCell::new(),
         })
     }
@@ -92,11 +89,11 @@ impl Translation {
         let mut facts = Arrival::default();
         facts.lost_from = self.lost_from(&self.arrival(place));
         facts.is_counterpart_recreated = self.recreated.contains(&place.0);
-        let is_filtered = || self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
-        let point = self.switch_point.as_ref();
-        let was_taken_back = self.is_two_way || point.is_some_and(|point| point.is_unplanned);
-        facts.was_counterpart_incomplete =
-            point.is_some_and(|point| point.short_end(place).is_some()) || was_taken_back && is_filtered();
+        facts.is_filtered = self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
+        facts.was_counterpart_incomplete = self
+            .switch_point
+            .as_ref()
+            .is_some_and(|point| point.short_end(place).is_some() || point.is_unplanned && facts.is_filtered);
         facts
     }
 
@@ -113,7 +110,7 @@ impl Translation {
             translated.push((one.clone(), facts, own, facts.first_unread(by_map)));
         }
         let landings = read_each(translated, |(one, facts, own, unread)| async move {
-            let landing = facts.judged(self.landing(&one.0, one.1, own, unread).await?);
+            let landing = facts.judged(self.landing(&one.0, one.1, own, unread).await?, unread);
             Ok((one, landing))
         });
         Ok(BTreeMap::from_iter(landings.await?))
