@@ -17,7 +17,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, problem};
 use tokio::task::spawn_blocking;
 use tracing::info;
 
-use super::desired::{DesiredFlow, Settings, apply_role};
+use super::desired::{DesiredFlow, Settings, apply_role, derived_flow};
 use super::pause_end::{PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
@@ -146,7 +146,10 @@ impl Control {
         let (records, mut after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
         after.iter_mut().for_each(|after| apply_role(after, &role));
         match (before.as_ref().filter(|_| how.is_external), &after) {
-            (Some(before), Some(after)) => check_moved_topics_stay_out(before, after)?,
+            (Some(before), Some(after)) => {
+                check_moved_topics_stay_out(before, after)?;
+                self.check_way_back_stays_narrow(before, after)?;
+            }
             (Some(deleted), None) => self.check_not_moving(deleted)?,
             (None, _) => {}
         }
@@ -274,6 +277,22 @@ impl Control {
         let settings = known.changes.get(target).and_then(|of_target| of_target.get(id)).cloned();
         let flow = known.desired().remove(id);
         (known.configuration.clone(), settings.unwrap_or_default(), flow)
+    }
+
+    /// After a move of single topics, the clients of all others work at the target of the way back. If that cluster lost its data, the
+    /// flow would write its old records behind new ones.
+    fn check_way_back_stays_narrow(&self, before: &Flow, after: &Flow) -> Result<(), ControlError> {
+        let is_split = self.role(&before.reversed().id()).split().is_some();
+        let Some(derived) = self.role(&before.id()).derived.filter(|_| is_split) else { return Ok(()) };
+        let moved = derived_flow(&derived).topics;
+        let is_added = |pattern: &&String| !before.topics.contains(pattern) && !moved.contains(pattern);
+        let Some(added) = after.topics.iter().find(is_added) else { return Ok(()) };
+        let allowed = format!(
+            "no new pattern, because this flow copies only the topics whose clients have moved to {0}. To move more, run \
+             `strait move --to {0} --topics PATTERN`",
+            before.source
+        );
+        Err(wrong("topics", added, &allowed))
     }
 
     /// A fenced flow stays stopped in this process whatever is stored, so a restart would be a false promise.
