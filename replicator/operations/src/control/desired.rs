@@ -43,8 +43,15 @@ pub(super) enum Existence {
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Asked {
-    Reset { offset: i64 },
-    Skip { first_offset: i64, last_offset: i64 },
+    Reset {
+        offset: i64,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_latest: bool,
+    },
+    Skip {
+        first_offset: i64,
+        last_offset: i64,
+    },
     SkipRefused,
 }
 
@@ -217,7 +224,7 @@ fn request(place: &str, name: &str, setting: &Setting) -> Option<(TopicPartition
     let (topic, partition) = place.rsplit_once('/')?;
     let partition = TopicPartition { topic: topic.to_owned(), partition: partition.parse().ok()? };
     let kind = match serde_json::from_str(&setting.value).ok()? {
-        Asked::Reset { offset } => RequestKind::Reset { offset },
+        Asked::Reset { offset, is_latest } => RequestKind::Reset { offset, is_latest },
         Asked::Skip { first_offset, last_offset } => RequestKind::Skip { first_offset, last_offset },
         Asked::SkipRefused => RequestKind::SkipRefused,
     };
@@ -343,7 +350,7 @@ mod tests {
         let name = request_name("a/b", 3);
         let flows = changed("a--b", "b", &[(&name, r#"{"reset":{"offset":17}}"#), (RESTART, "1")]);
         let place = TopicPartition { topic: "a/b".to_owned(), partition: 3 };
-        let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17 } };
+        let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17, is_latest: false } };
         assert_eq!(flows["a--b"].requests.get(&place), Some(&expected));
     }
 

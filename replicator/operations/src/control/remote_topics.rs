@@ -319,7 +319,10 @@ impl Control {
         let begins =
             offsets(&sides.source, flow, (&topic.name, &numbers), ResetTo::Start(Start::Earliest)).await?;
         let request = |(partition, offset)| {
-            (request_name(&topic.name, partition), how.author.setting(&Asked::Reset { offset }))
+            (
+                request_name(&topic.name, partition),
+                how.author.setting(&Asked::Reset { offset, is_latest: false }),
+            )
         };
         let mut records: Vec<_> = begins.into_iter().map(request).collect();
         // Only after a restart does each partition read the target's end again, instead of continuing its old sequences.

@@ -27,8 +27,10 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let (flow, name) = (self.context.flow.id(), &copied.assignment.name);
         let skipped = match request.kind {
-            RequestKind::Reset { offset } => {
+            RequestKind::Reset { offset, is_latest } => {
                 let position = copied.replicator.position().source_offset;
+                let offset =
+                    if is_latest && !copied.state().is_stopped() { offset.max(position) } else { offset };
                 info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
                 self.admissions.retry(&copied.assignment.target, true);

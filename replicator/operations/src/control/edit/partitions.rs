@@ -26,7 +26,7 @@ impl Control {
     pub(crate) async fn withdraw_resets(&self, id: &str, below: &Offsets) -> Result<Offsets, ControlError> {
         let Some(desired) = self.flow(id) else { return Ok(Offsets::new()) };
         let resets = Offsets::from_iter(desired.requests.into_iter().filter_map(|(name, request)| {
-            let RequestKind::Reset { offset } = request.kind else { return None };
+            let RequestKind::Reset { offset, .. } = request.kind else { return None };
             Some(((name.topic, name.partition), offset)).filter(|(place, _)| below.get(place) > Some(&offset))
         }));
         if !resets.is_empty() {
@@ -55,7 +55,13 @@ impl Control {
         let ranges: Vec<(i32, Asked)> = match edit {
             PartitionEdit::ResetTo(to) => {
                 let offsets = offsets(&source, &flow, (topic, &numbers), to).await?;
-                offsets.into_iter().map(|(partition, offset)| (partition, Asked::Reset { offset })).collect()
+                let resets = offsets.into_iter().map(|(partition, offset)| {
+                    // A position beyond the end belongs to records that the source has lost, and does have to move back.
+                    let is_latest =
+                        matches!(to, ResetTo::Start(Start::Latest)) && position(partition) <= Some(offset);
+                    (partition, Asked::Reset { offset, is_latest })
+                });
+                resets.collect()
             }
             PartitionEdit::Skip(None) => {
                 let is_refused = |partition: &i32| {
@@ -162,7 +168,7 @@ fn change_of((topic, partition): (&str, i32), position: Option<i64>, asked: Aske
         skipped: 0,
     };
     match asked {
-        Asked::Reset { offset } => {
+        Asked::Reset { offset, .. } => {
             let moved = offset - position.unwrap_or(offset);
             PartitionChange {
                 to_offset: offset,
