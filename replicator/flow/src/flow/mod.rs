@@ -72,6 +72,7 @@ pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_k
 pub use hidden_topics::HiddenTopicSearch;
 pub use leftovers::Leftovers;
 pub use monitor::{MonitorContext, Monitored, monitor};
+pub use notes::ANONYMOUS_COPIES;
 pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;
 pub use offsets::stored::StoredOffsets;

@@ -15,6 +15,8 @@ const PREFIX: &str = "document/";
 const SUFFIX: &str = "#0";
 /// The document of a pair that says where its clients work.
 pub(super) const ACTIVE: &str = "active";
+/// A flow has this note if it has ever run without a producer id. Its copies stay in the log after `delivery` has changed.
+pub const ANONYMOUS_COPIES: &str = "pair-anonymous-copies";
 
 /// The settings and documents of all flows at the target, as they were when the planner started.
 #[derive(Default)]

@@ -7,7 +7,7 @@ use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::third_cluster::downstream;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::Leftovers;
+use strait_replicator_flow::flow::{ANONYMOUS_COPIES, Leftovers};
 use strait_replicator_flow::state_topic::DamagedDocument;
 
 use super::FailoverContext;
@@ -147,6 +147,12 @@ impl FailoverContext {
     /// The switch point of a flow. A damaged one is logged as an error.
     pub(super) fn intact_switch_point(&self, flow: &str) -> Option<SwitchPoint> {
         self.control.unless_damaged(self.control.remembered_document(flow, SWITCH_POINT)).flatten()
+    }
+
+    /// Whether the flow's target may hold copies without a producer id, even if the flow has one now.
+    pub(super) fn has_copied_anonymously(&self, flow: &Flow) -> bool {
+        !flow.has_producer_id()
+            || self.control.has_document(&flow.id(), &Document::<bool>::new(ANONYMOUS_COPIES))
     }
 
     /// What remains of deleted topics at a flow's source.

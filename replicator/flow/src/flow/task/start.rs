@@ -31,9 +31,9 @@ use crate::flow::offsets::translator::Translator;
 use crate::flow::ownership::Ownership;
 use crate::flow::planner::{Planner, PlannerContext};
 use crate::flow::provenance::{FlowClusters, Provenance};
-use crate::flow::restore;
 use crate::flow::schemas::SchemaTask;
 use crate::flow::selected_topics::renamed_before;
+use crate::flow::{notes, restore};
 use crate::internal_topic::InternalTopic;
 use crate::status::Subject;
 
@@ -59,6 +59,9 @@ pub(super) async fn start(
         clusters.source_cluster_id.clone(),
     );
     let loaded = restore::load(&state, &chunk_topic, &flow, (&shard, generation), &clusters).await?;
+    if !flow.has_producer_id() {
+        state.write(vec![notes::record(&flow.id(), notes::ANONYMOUS_COPIES, &true.into())]).await?;
+    }
     let take_over = TakeOver::read(&flow, &clusters.source, &clusters.target).await?.map(Rc::new);
     let losses = Losses::new(flow.id(), context.status.clone(), &loaded.losses);
     context.status.set_ledger(&shard, loaded.losses.into_iter().map(losses::shown).collect());

@@ -102,7 +102,7 @@ impl Sides {
         let back = context.applied_flow(&flow.reversed().id());
         let anonymous_until = back
             .as_ref()
-            .filter(|back| !back.has_producer_id() && context.control.is_derived(&flow.id()))
+            .filter(|back| context.has_copied_anonymously(back) && context.control.is_derived(&flow.id()))
             .and_then(|back| context.control.intact_document(&back.id(), SWITCH_POINT));
         Ok(Self {
             schema_ids: CommonIds::read(context, &flow).await,
