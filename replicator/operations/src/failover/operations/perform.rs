@@ -130,6 +130,9 @@ impl Steps {
             checked.map_err(|refusal| NotDone::lasting(refusal.to_string()))?;
         }
         findings.readiness = with.readiness.latest(&id);
+        if self.asked.kind == OperationKind::Promote && self.asked.options.reverse {
+            Box::pin(self.check_earlier_topics_need_no_refill()).await?;
+        }
         if self.asked.kind == OperationKind::Failover {
             self.note_stopped_partitions(findings);
             if !self.asked.flow_ran && self.context.control.role(&flow.reversed().id()).has_unsent {

@@ -103,6 +103,26 @@ impl Steps {
             .is_empty())
     }
 
+    /// A promote also begins to copy back the topics that have failed over before it. Only their reverse can refill the source.
+    pub(super) async fn check_earlier_topics_need_no_refill(&self) -> Result<(), NotDone> {
+        let (id, role, moved) =
+            (&self.id, self.context.control.role(&self.id), self.asked.others_at_target());
+        let awaits_reverse = match self.pending_repair()? {
+            Some(repair) => !repair.is_refill_begun,
+            None => role.has_unsent && role.unsent_records.is_none(),
+        };
+        if !awaits_reverse
+            || moved == TopicSet::NONE
+            || Self::watching(self.context.clone(), id, &moved).is_source_intact().await?
+        {
+            return Ok(());
+        }
+        Err(NotDone::lasting(format!(
+            "{} has lost records of the topics that have failed over; run `strait failover reverse {id}` first",
+            self.alias(Side::Source)?
+        )))
+    }
+
     async fn compare_source(
         &self,
         leg: &Leg,
