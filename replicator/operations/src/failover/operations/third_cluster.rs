@@ -101,15 +101,29 @@ impl<'a> Surroundings<'a> {
         operation: &Operation,
         copied: &CopiedTopics,
     ) -> Vec<Elsewhere> {
-        if operation.kind == OperationKind::Reverse {
+        if operation.kind == OperationKind::Reverse || self.is_alone() {
             return Vec::new();
         }
-        let moving = operation.moving();
+        let (moving, is_outbound) = (operation.moving(), operation.kind.leaves() == Side::Source);
         let names = copied.iter().filter(|(topic, _)| moving.contains(topic));
-        let at_origin = Vec::from_iter(
-            names.map(|(topic, remote)| if operation.kind.leaves() == Side::Source { topic } else { remote }),
-        );
-        self.elsewhere(at_origin).await
+        let known =
+            BTreeSet::from_iter(names.map(|(topic, remote)| if is_outbound { topic } else { remote }));
+        // The operation also opens topics that its flow has never copied, as at a rebuilt target, or if they were created at the target.
+        let outgoing =
+            self.operations.context.applied_flow(&format!("{}--{}", self.origin, self.destination));
+        let mut others = outgoing.map(|flow| self.shown_topics(&flow)).unwrap_or_default();
+        others.retain(|here, there| {
+            !known.contains(here) && moving.contains(if is_outbound { here } else { there })
+        });
+        let mut found = self.elsewhere(known.iter().copied().chain(others.keys()).collect()).await;
+        // A way back can also select the copies that third clusters send to its source. Their producers have no part in a failback.
+        found.retain(|one| is_outbound || one.have_left || known.contains(&one.topic));
+        found
+    }
+
+    /// Whether no flow connects the origin with a third cluster.
+    fn is_alone(&self) -> bool {
+        self.links().iter().all(|(_, cluster)| *cluster == self.destination)
     }
 
     /// The topics of an operation whose clients have left its destination. Only a move of that other pair opens it for them again.
@@ -159,10 +173,10 @@ impl<'a> Surroundings<'a> {
 
     /// Those of the origin's `topics` whose clients do not work there.
     pub(super) async fn elsewhere(&self, topics: Vec<&String>) -> Vec<Elsewhere> {
-        let links = self.links();
-        if links.iter().all(|(_, cluster)| *cluster == self.destination) {
+        if self.is_alone() {
             return Vec::new();
         }
+        let links = self.links();
         let names = join_all(Vec::from_iter(links.iter().map(|(flow, _)| self.names(flow, &topics)))).await;
         let records =
             Vec::from_iter(links.iter().map(|(flow, _)| self.operations.context.active_record(flow)));
@@ -235,8 +249,18 @@ impl<'a> Surroundings<'a> {
         {
             return copied;
         }
-        let partitions = context.status.flow(&flow.id()).into_iter().flat_map(|status| status.partitions);
-        partitions.map(|partition| (partition.topic, partition.remote_topic)).collect()
+        self.shown_topics(flow)
+    }
+
+    /// The topics of applications in the flow's status.
+    fn shown_topics(&self, flow: &Flow) -> CopiedTopics {
+        let partitions =
+            self.operations.context.status.flow(&flow.id()).into_iter().flat_map(|status| status.partitions);
+        let mut topics =
+            CopiedTopics::from_iter(partitions.map(|partition| (partition.topic, partition.remote_topic)));
+        let selection = selection_of(flow);
+        topics.retain(|topic, _| selection.as_ref().is_ok_and(|selection| selection.moves(topic)));
+        topics
     }
 }
 
