@@ -36,6 +36,8 @@ impl Member {
         };
         // The consumer has not connected yet, so it knows no broker.
         consumer.cluster().refresh(Some(&[])).await?;
+        // This waits for the coordinator, which a cluster creates for its first group.
+        consumer.cluster().committed_offsets(&[group.to_string()]).await?;
         let connection = consumer.cluster().controller().await?;
         let joined = connection.call(&join).await?;
         ensure!(joined.error_code == 0, "failed to join {group}: {}", ErrorCode(joined.error_code).name());
