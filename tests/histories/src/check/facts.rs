@@ -540,10 +540,9 @@ impl Facts {
         }
     }
 
-    /// A group without members is invisible until its first commit, so a move that has looked for the last time before cannot bring it.
+    /// A group is invisible until its first join or commit, so a move that has looked for the last time before cannot bring it.
     pub(crate) fn forget_unseen_offsets(&mut self, last_look: SystemTime) {
-        for ((_, topic), reader) in self.readers.iter_mut().filter(|((group, _), _)| *group == Group::Archive)
-        {
+        for ((_, topic), reader) in &mut self.readers {
             let is_unseen = reader.known_since > Some(last_look);
             reader.committed.take_if(|(_, site)| is_unseen && *site != self.topics[topic].consumers_at);
         }

@@ -686,3 +686,17 @@ fn only_a_group_before_the_start_of_a_copy_may_keep_a_healthy_move_from_passing(
         assert_eq!(groups::stands_before_copy(&facts, West), is_excused, "{starts_at_latest}, {committed}");
     }
 }
+
+#[test]
+fn a_move_may_miss_only_a_group_that_appears_after_its_last_look() {
+    let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+    for (known_since, expected) in [(9, Some(Symptom::GroupLostOffset)), (11, None)] {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Search, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        reader.known_since = Some(at(known_since));
+        move_clients(&mut facts, Topic::Orders);
+        facts.forget_unseen_offsets(at(10));
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{known_since}");
+    }
+}
