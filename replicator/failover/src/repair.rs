@@ -233,7 +233,7 @@ pub enum Found {
 #[non_exhaustive]
 pub enum Expected {
     Record(Record),
-    /// It held a marker or an aborted record when the flow passed it.
+    /// No application has committed a record there: it held a marker, an aborted record or a copy.
     NoRecord,
     Unknown,
 }

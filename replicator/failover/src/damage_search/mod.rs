@@ -245,7 +245,8 @@ impl<'a, E> Search<'a, E> {
 
     async fn expected(&self, offset: i64) -> Result<Expected, E> {
         let (next, is_left_out) = (self.next_copied(offset).await?, self.left_out_from(offset).is_some());
-        let (view, at) = match Witness::of(offset, next, is_left_out, self.partition.gets_anonymous_copies) {
+        let witness = Witness::of(offset, next, is_left_out, self.partition.gets_anonymous_copies);
+        let (view, at) = match witness {
             Witness::Copy(at) => (View::stored(Target), Some(at)),
             Witness::None => return Ok(Expected::Unknown),
             Witness::Passed => return Ok(Expected::NoRecord),
@@ -254,6 +255,10 @@ impl<'a, E> Search<'a, E> {
         let Some(at) = at else { return Ok(Expected::Unknown) };
         // The target may have lost records too.
         let start = self.start(Target).await?;
+        if witness == Witness::OppositeMap && at < start && !self.partition.keeps_offsets {
+            // Retention has deleted the original, but the map still shows that no application wrote to this offset.
+            return Ok(Expected::NoRecord);
+        }
         let end = self.logs.offset(Target, Bound::HighWatermark).await?;
         let found = self.first(view, at.max(start)..end.min(at + 1)).await?;
         Ok(found.map_or(Expected::Unknown, Expected::Record))
