@@ -66,9 +66,13 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
             if left == Side::Target { Some(steps.switch_point()?) } else { steps.opposite_switch_point()? };
         known.extend(opened.into_iter().flat_map(|point| point.ends.into_keys()));
         let listed = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
-        // A cluster that has none of its topics left has lost its data.
-        let is_intact =
-            steps.asked.is_partial() || known.iter().any(|topic| listed.topics.contains_key(topic));
+        // A cluster that has none of its topics left has lost its data. Those whose clients have moved earlier count too.
+        let is_intact = steps.asked.is_partial()
+            || known.iter().any(|topic| listed.topics.contains_key(topic))
+            || newest_positions(&*leg.target_state().await?, &leg.flow.id()).any(|((topic, _), position)| {
+                leg.selection().is_of_applications(&topic)
+                    && has_topic(&listed, &topic, position.source_topic_id)
+            });
         known.retain(|topic| is_intact && !listed.topics.contains_key(topic));
         known
     };
