@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use super::{Alignment, EmptiedTarget, NoticedLoss, Origin, Position, Sequence};
 use crate::copy::LateRange;
+use crate::offset_map::OffsetMap;
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
@@ -90,15 +91,17 @@ impl StoredPosition {
     pub fn with_shifts_of(&self, reverse: &Self) -> Option<Self> {
         let before = self.alignment()?;
         let mut alignment = before.clone();
-        // A copy that was made before offsets had to be equal may never have been aligned.
-        let unaligned =
-            (reverse.source_offset != reverse.copy_end() && reverse.target_offset > 0).then(|| {
-                vec![LateRange {
-                    first_offset: 0,
-                    last_offset: reverse.source_offset.max(reverse.target_offset) - 1,
-                    shift: 0,
-                }]
-            });
+        // A copy that was made before offsets had to be equal may never have been aligned. Equal ends prove nothing, because a
+        // marker of the flow can make up for an offset that it has left out.
+        let has_other_offsets = reverse.source_offset != reverse.copy_end()
+            || OffsetMap::restore(&reverse.map).is_ok_and(|map| !map.has_equal_offsets());
+        let unaligned = (has_other_offsets && reverse.target_offset > 0).then(|| {
+            vec![LateRange {
+                first_offset: 0,
+                last_offset: reverse.source_offset.max(reverse.target_offset) - 1,
+                shift: 0,
+            }]
+        });
         alignment.add_reversed(&reverse.alignment().map(|alignment| alignment.late).or(unaligned)?);
         let old_names = Vec::from_iter(before.to_names());
         let others = self.sequences.iter().filter(|(name, _)| !old_names.contains(name)).cloned();
