@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::LogId;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Symptom};
-use crate::history::Topic;
+use crate::history::{Pair, Topic};
 
 /// A report says this if the source had more offsets than the failover has skipped.
 pub(super) const SHORT_JUMP: &str = "did not advance the target's offsets far enough";
@@ -77,7 +77,8 @@ fn reused(facts: &Facts) -> Option<Failure> {
             continue;
         }
         let earlier: &mut usize = highest.entry((record.topic, record.log.partition)).or_insert(id);
-        if facts.records[*earlier].offset < record.offset {
+        let way = Pair { source: facts.records[*earlier].log.site, target: record.log.site };
+        if facts.records[*earlier].offset < record.offset || facts.without_equal_offsets.contains(&way) {
             *earlier = id;
         } else if facts.records[*earlier].log.site != record.log.site
             && (facts.records[*earlier].was_measurable || !is_reported(&facts.records[*earlier].log))

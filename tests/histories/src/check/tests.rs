@@ -700,3 +700,15 @@ fn a_move_may_miss_only_a_group_that_appears_after_its_last_look() {
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{known_since}");
     }
 }
+
+#[test]
+fn only_a_flow_that_has_given_up_equal_offsets_may_lead_to_a_reused_one() {
+    for (given_up, is_excused) in [(FLOW, true), (FLOW.reversed(), false)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.flows[0].offsets = Offsets::Same;
+        facts.records.push(Written::new(Topic::Orders, log_id(West, Topic::Orders), 1, Duration::ZERO));
+        facts.decide(3, 2, Fate::Acknowledged);
+        facts.without_equal_offsets.insert(given_up);
+        assert_eq!(offsets::check(&facts).is_empty(), is_excused, "{given_up}");
+    }
+}
