@@ -13,6 +13,8 @@ use super::{matcher, restated};
 pub struct FirstAcls {
     pub topics: BTreeSet<String>,
     others: BTreeSet<String>,
+    /// The patterns that would give their first ACL to topics which are created later.
+    pub prefixes: BTreeSet<TopicPattern>,
 }
 
 impl FirstAcls {
@@ -24,32 +26,47 @@ impl FirstAcls {
     ) -> Self {
         let named =
             wanted.clone().filter(|acl| acl.topics.prefix().is_none()).map(|acl| acl.topics.name.clone());
+        let mut prefixes = prefixes_of(wanted.clone());
+        let guarded = prefixes_of(present.iter());
+        prefixes.retain(|prefix| !guarded.iter().any(|wider| wider.covers(prefix)));
         let (has_acl, gets_acl) = (matcher(present.iter()), matcher(wanted));
         let (topics, others) =
             topics.into_iter().chain(named).partition(|topic| gets_acl(topic) && !has_acl(topic));
-        Self { topics, others }
+        Self { topics, others, prefixes }
     }
 
-    /// Lets Strait's principal keep what everybody could do with these topics.
-    pub fn own_acls(&self, principal: &str) -> impl Iterator<Item = TopicAcl> {
-        self.topics.iter().map(move |topic| TopicAcl {
-            topics: TopicPattern::literal(topic),
+    pub fn is_empty(&self) -> bool {
+        self.topics.is_empty() && self.prefixes.is_empty()
+    }
+
+    /// Returns the ACLs that let Strait's principal keep what everybody could do, and what must be withheld nevertheless. Strait takes no
+    /// ACL for a prefix under which the `present` ACLs keep a topic from it.
+    pub fn keep_for(self, principal: &str, present: &BTreeSet<TopicAcl>) -> (Vec<TopicAcl>, Self) {
+        let own_acl = |topics: TopicPattern| TopicAcl {
+            topics,
             principal: principal.to_owned(),
             host: ANY_HOST.to_owned(),
             operation: Operation::ALL,
             permission: Permission::Allow,
-        })
+        };
+        let (harmless, prefixes): (BTreeSet<_>, _) = self.prefixes.into_iter().partition(|prefix| {
+            let mut guarded = present.iter().filter(|acl| prefix.covers(&acl.topics));
+            guarded.all(|acl| present.contains(&own_acl(acl.topics.clone())))
+        });
+        let own = self.topics.iter().map(TopicPattern::literal).chain(harmless).map(own_acl).collect();
+        (own, Self { topics: BTreeSet::new(), others: &self.topics | &self.others, prefixes })
     }
 
     /// Narrows ACLs so that these topics get none, and stay open to everybody.
     pub fn withhold(&self, acls: &mut BTreeSet<TopicAcl>) {
         acls.retain(|acl| acl.topics.prefix().is_some() || !self.topics.contains(&acl.topics.name));
-        let is_too_wide = |acl: &TopicAcl| {
-            acl.topics.prefix().is_some() && self.topics.iter().any(|topic| acl.topics.matches(topic))
-        };
-        let too_wide = acls.extract_if(.., is_too_wide).collect();
+        let too_wide = acls.extract_if(.., |acl| self.prefixes.contains(&acl.topics)).collect();
         acls.extend(restated(&too_wide, self.others.iter().zip(&self.others)));
     }
+}
+
+fn prefixes_of<'a>(acls: impl Iterator<Item = &'a TopicAcl>) -> BTreeSet<TopicPattern> {
+    acls.map(|acl| &acl.topics).filter(|topics| topics.prefix().is_some()).cloned().collect()
 }
 
 #[cfg(test)]
@@ -69,7 +86,8 @@ mod tests {
         let mut wanted =
             BTreeSet::from([TopicPattern::prefixed("shop."), TopicPattern::literal("logs")].map(write));
         let first = FirstAcls::new(topics, &present, wanted.iter());
-        assert!(first.own_acls("User:strait").map(|acl| acl.topics.name).eq(["logs", "shop.open"]));
+        let (own, _) = first.clone().keep_for("User:strait", &present);
+        assert!(own.iter().map(|acl| &acl.topics.name).eq(["logs", "shop.open"]));
         first.withhold(&mut wanted);
         assert_eq!(wanted, [guarded].into());
     }
@@ -78,6 +96,28 @@ mod tests {
     fn a_topic_that_does_not_exist_yet_gets_its_first_acl_too() {
         let first =
             FirstAcls::new(Vec::new(), &BTreeSet::new(), [write(TopicPattern::literal("logs"))].iter());
-        assert!(first.own_acls("User:strait").map(|acl| acl.topics.name).eq(["logs"]));
+        let (own, _) = first.keep_for("User:strait", &BTreeSet::new());
+        assert!(own.iter().map(|acl| &acl.topics.name).eq(["logs"]));
+    }
+
+    #[test]
+    fn a_prefix_neither_locks_strait_out_of_later_topics_nor_widens_its_rights() {
+        let guarded = write(TopicPattern::literal("shop.guarded"));
+        let of_strait =
+            TopicAcl { principal: "User:strait".to_owned(), operation: Operation::ALL, ..guarded.clone() };
+        for (present, for_strait, for_shop) in [
+            (vec![], &["shop.open", "shop."][..], "shop."),
+            (vec![guarded.clone(), of_strait], &["shop.open", "shop."], "shop."),
+            (vec![guarded], &["shop.open"], "shop.open"),
+            (vec![write(TopicPattern::prefixed("sh"))], &[], "shop."),
+        ] {
+            let present = BTreeSet::from_iter(present);
+            let mut wanted = BTreeSet::from([write(TopicPattern::prefixed("shop."))]);
+            let first = FirstAcls::new(vec!["shop.open".to_owned()], &present, wanted.iter());
+            let (own, withheld) = first.keep_for("User:strait", &present);
+            withheld.withhold(&mut wanted);
+            assert!(own.iter().map(|acl| &acl.topics.name).eq(for_strait), "{present:?}");
+            assert!(wanted.iter().map(|acl| &acl.topics.name).eq([for_shop]), "{present:?}");
+        }
     }
 }

@@ -65,7 +65,7 @@ pub(super) async fn deny_others(
 }
 
 /// Gives Strait ACLs of its own where it needs them before topics get their `first` ones, and groups and transactional ids theirs.
-/// Returns the topics that must get no ACL.
+/// Returns the topics and prefixes that must get no ACL.
 pub(super) async fn keep_access(
     steps: &Steps,
     side: Side,
@@ -76,10 +76,8 @@ pub(super) async fn keep_access(
 ) -> Result<FirstAcls, NotDone> {
     let (alias, cluster) = (steps.alias(side)?, steps.cluster(side).await?);
     let configuration = steps.context.control.configuration();
-    let Some(login) = configuration
-        .clusters
-        .get(&alias)
-        .filter(|_| !first.topics.is_empty() || !of_applications.is_empty())
+    let Some(login) =
+        configuration.clusters.get(&alias).filter(|_| !first.is_empty() || !of_applications.is_empty())
     else {
         return Ok(first);
     };
@@ -87,16 +85,20 @@ pub(super) async fn keep_access(
         Ok(OwnAccess::Unaffected) => {}
         Ok(OwnAccess::NeedsAclFor(own)) => {
             let others = of_applications.iter().map(|acl| cluster_acls::as_request(&acl.own_acl(&own)));
+            let (of_topics, withheld) = first.keep_for(&own, present);
             create_acls(
                 &cluster,
                 &alias,
-                &Vec::from_iter(first.own_acls(&own).map(|acl| acl_as_request(&acl)).chain(others)),
+                &Vec::from_iter(of_topics.iter().map(acl_as_request).chain(others)),
             )
-            .await?
+            .await?;
+            return Ok(withheld);
         }
         Ok(_) => {
             let Some(topic) = first.topics.first() else {
-                findings.note(format!("the first ACLs of groups and transactional ids at {alias} may lock Strait out of them; set clusters.{alias}.principal"));
+                if !of_applications.is_empty() {
+                    findings.note(format!("the first ACLs of groups and transactional ids at {alias} may lock Strait out of them; set clusters.{alias}.principal"));
+                }
                 return Ok(first);
             };
             findings.note_gap(format!(

@@ -97,6 +97,13 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
         lasting.retain(|acl| !locking.contains(acl));
         findings.note_gap(format!("{} ACLs of groups and transactional ids were not created at {alias}, because they would lock Strait out", locking.len()));
     }
+    if let Some(prefix) = withheld.prefixes.first() {
+        findings.note_gap(format!(
+            "the ACLs for patterns such as `{}` were created at {alias} only for the existing topics, because they would lock Strait out \
+             of new ones. New topics are open to everybody until you create these ACLs for Strait and the applications",
+            prefix.name
+        ));
+    }
     withheld.withhold(&mut write_permissions);
     withheld.withhold(&mut changes.create);
     lasting.retain(|acl| {

@@ -71,6 +71,30 @@ fn a_grant_at_a_cluster_that_is_open_by_default_does_not_lock_strait_out() -> Re
 }
 
 #[test]
+fn a_granted_prefix_does_not_lock_strait_out_of_later_topics() -> Result<()> {
+    const PREFIXED: i8 = 4;
+    let world = World::enter();
+    let (east, west) =
+        (Site::start(OURS, Authorizer::AllowEveryone)?, Site::start(OURS, Authorizer::AllowEveryone)?);
+    topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
+    east.write("orders", "a", 10, false)?;
+    let mut for_prefix = allow("User:accounts", TOPIC, "orders", WRITE);
+    for_prefix.pattern_type = PREFIXED;
+    east.create_acls(&[for_prefix])?;
+    let address = west.kafka.application_address().unwrap_or_default();
+    let plan =
+        Plan::one_flow(&east.kafka.open_address(), &address, ".*").with(&LOGIN.replace("east", "west"));
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    await_records(&west, "east.orders", 10)?;
+
+    let report = strait.operate(FLOW, "promote", &json!({ "force": true }))?;
+    ensure!(report["result"] == "passed", "{report:#}");
+    topic::create(&west.kafka, "east.orders-2027", PARTITIONS, &[])?;
+    west.write("east.orders-2027", "b", 4, false)?;
+    await_records(&east, "orders-2027", 4)
+}
+
+#[test]
 fn a_group_moves_to_a_shared_cluster_at_which_it_gets_its_first_acl() -> Result<()> {
     let world = World::enter();
     let (east, west) =
