@@ -129,9 +129,9 @@ fn remedy(id: &str, state: &str, topic: &str, partition: i32) -> String {
         ),
         "shifted" => format!("To restore equal offsets, run `strait repair recopy {id} {topic}`."),
         "unauthorized" => "Grant the permissions that `strait check` names.".to_owned(),
-        "unreachable" => {
-            "Check that these partitions have leaders, and that neither cluster was replaced.".to_owned()
-        }
+        "unreachable" => format!(
+            "Check that these partitions have leaders. If you have rebuilt the cluster that receives the copy, run `strait flow restart {id}`."
+        ),
         "recreated" => format!(
             "To copy the new topic, run `strait flow update {id} on_recreated=continue`, and then `strait flow restart {id}`."
         ),

@@ -89,6 +89,22 @@ fn lost_active_cluster(facts: &Facts, placement: &Placement<'_>) -> Option<Probl
 }
 
 fn lost_standby(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
+    let has_closed_writes = |flow: &FlowFacts| {
+        flow.clients.producers_at.is_none()
+            && flow.operation.as_ref().is_some_and(|operation| operation.moves_clients_to(hop.to))
+    };
+    if hop.flow.is_some_and(has_closed_writes) && !facts.is_down(hop.from) {
+        let text = format!(
+            "The move has closed {0} to writes, and waits for {1}. If producers cannot wait, open {0} again.",
+            hop.from, hop.to
+        );
+        return outage(
+            facts,
+            hop,
+            hop.to,
+            NextStep::move_to(text, hop.configured_id(), hop.from).accepting_loss(),
+        );
+    }
     let afterwards = match hop.opposite.filter(|_| hop.is_missing()) {
         None => "The copy then continues.",
         Some(left) if left.clients.copies_back_automatically => "Strait then brings it up to date.",
@@ -125,7 +141,10 @@ fn no_copy(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
 }
 
 fn copy_back(hop: &Hop<'_>, left: &FlowFacts) -> NextStep {
-    let text = format!("Bring {} up to date. Clients stay at {}.", hop.to, hop.from);
+    let text = format!(
+        "Bring {} up to date, which also accepts a new cluster id. Clients stay at {}.",
+        hop.to, hop.from
+    );
     match &left.operation {
         Some(operation) => operation.next_step(),
         None if left.clients.single_topics.is_empty() => {

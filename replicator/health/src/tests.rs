@@ -338,3 +338,14 @@ fn the_report_of_a_worker_that_is_handing_over_is_kept() {
     assert_eq!(Vec::from_iter(asked.topics.keys()), ["orders", "payments"]);
     assert_eq!(asked.state, "running");
 }
+
+#[test]
+fn a_move_that_loses_its_destination_is_given_up_only_if_it_has_closed_writes() {
+    let lose_west: Change = |facts| _ = facts.outages.insert("west".into(), "connection refused".into());
+    let command = |changes: &[Change]| after(changes).remove(0).next_step.expect("a step").command;
+    assert_eq!(command(&[promote, lose_west]), "strait status east--west summary");
+    assert_eq!(
+        command(&[promote, lose_west, |facts| facts.flows[0].clients.producers_at = None]),
+        "strait move east--west --to east --accept-loss"
+    );
+}
