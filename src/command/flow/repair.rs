@@ -10,7 +10,7 @@ use super::effect::{missing_partition, read_partitions, wait_topic};
 use super::remote_topics::Deletion;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, WaitArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, time_text};
-use crate::{Cause, Failure};
+use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
@@ -173,7 +173,15 @@ impl ChosenTopic<'_> {
             Ok((&MOVED, rows_of(&planned, "partitions", &MOVED)))
         };
         self.change.confirmed(yes, question, &planned)?;
-        show(output, &self.call(daemon, verb, body, false)?, "partitions", &MOVED)
+        let answer = self.call(daemon, verb, body, false)?;
+        if answer["partitions"].as_array().into_iter().flatten().any(|one| one["skipped"].as_i64() > Some(0))
+        {
+            output::tell(&format!(
+                "A running partition may copy some of these records first; `strait status {} losses` lists those that it has skipped.",
+                self.flow
+            ));
+        }
+        show(output, &answer, "partitions", &MOVED)
     }
 }
 
