@@ -36,7 +36,10 @@ impl Report {
                 self.findings.unsent_at_target.map_or_else(String::new, |records| records.to_string()),
             ),
             ("These records were", self.fate_of_unsent().to_owned()),
-            ("Source offsets that are recorded as lost", self.offsets_in_ledger()),
+            (
+                "Offsets of the side that clients left in the ledger, including earlier losses",
+                self.offsets_in_ledger(),
+            ),
             ("Records that groups skip", known(self.sum_of_groups(|group| group.skipped))),
             ("Records that groups read again", known(self.sum_of_groups(|group| group.replayed))),
             ("Strait", self.strait_version.clone()),
@@ -90,7 +93,8 @@ impl Report {
             Unsent::Ask => "",
             Unsent::Drop => "dropped",
             Unsent::Export => "exported",
-            Unsent::Replay => "replayed",
+            Unsent::Replay if self.findings.not_covered.is_empty() => "replayed",
+            Unsent::Replay => "replayed, apart from any that the section \"Not covered\" names",
         }
     }
 

@@ -22,7 +22,7 @@ use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, listed, named, read_each};
-use super::waiting::Waiting;
+use super::waiting::at_destination;
 
 use super::rewinds;
 use super::steps::Steps;
@@ -67,11 +67,7 @@ impl Steps {
         let arrived = self.arrived_at(from.other(), &readers).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
-        let unsent = if from == Side::Source {
-            Waiting::at(self)?.moving
-        } else {
-            findings.unsent.clone().unwrap_or_default()
-        };
+        let unsent = at_destination(self, findings)?;
         let last_unsent =
             unsent.iter().map(|one| ((one.topic.clone(), one.partition), one.last_offset)).collect();
         let (mut round, reads_at_both) =

@@ -77,7 +77,8 @@ fn unsent_choices(Flow { source, target, .. }: &Flow, counted: Option<&Findings>
     let choices = [
         format!("{records} records exist only at {source}"),
         format!(
-            "with `--unsent replay`, they are copied to {target}. A group that has not read them there returns to the first of them, \
+            "with `--unsent replay`, they are copied to {target}, except for outdated values of compacted topics and the records of \
+             deleted topics. A group that has not read them there returns to the first of them, \
              and so rereads everything that was written to their partitions at {target}"
         ),
         format!(
@@ -91,15 +92,32 @@ impl FailoverOperations {
     pub(super) fn estimated_loss(&self, flow: &str) -> String {
         // A flow that is held has measured nothing of what its source has accepted since.
         let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.role(flow).is_held);
-        let Some(loss) = readiness.map(|readiness| readiness.loss) else { return "not known".to_owned() };
-        match loss.measured_at_ms {
-            Some(at_ms) => format!(
-                "{}; the source was last measured {} s ago",
-                loss.describe(),
-                (unix_ms() - at_ms).max(0) / 1_000
-            ),
-            None => loss.describe(),
-        }
+        let Some(mut loss) = readiness.map(|readiness| readiness.loss) else { return "not known".to_owned() };
+        let Some(age) = loss.measured_at_ms.map(|at_ms| (unix_ms() - at_ms).max(0) / 1_000) else {
+            return loss.describe();
+        };
+        // Readiness may have been evaluated before the source was lost.
+        loss.seconds = loss.seconds.map(|seconds| seconds.max(age as f64));
+        format!(
+            "{}; the source was last measured {age} s ago, and may have accepted more since",
+            loss.describe()
+        )
+    }
+
+    /// If the source does not answer, the operation says so itself.
+    async fn warning_of_new_cluster(
+        &self,
+        operation: &Operation,
+        Flow { source, .. }: &Flow,
+    ) -> Option<String> {
+        let steps = Steps::new(self.context.clone(), operation);
+        let id = timeout(steps.scale().apply(LISTING_LIMIT), Box::pin(steps.new_source_id()))
+            .await
+            .ok()?
+            .ok()??;
+        Some(format!(
+            "the address of {source} leads to the new cluster {id}, which this operation accepts as the rebuilt {source} and fills"
+        ))
     }
 
     async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
@@ -167,6 +185,9 @@ impl FailoverOperations {
             }
         }
         warnings.extend(deleted);
+        if refused.is_none() && asked.kind.leaves() == Side::Target && !self.is_copied_back(&known) {
+            warnings.extend(self.warning_of_new_cluster(&scoped, &known).await);
+        }
         if asked.kind == OperationKind::Failover {
             let loss = self.estimated_loss(flow);
             warnings.push(format!(

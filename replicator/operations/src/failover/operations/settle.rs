@@ -10,7 +10,6 @@ use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
-use strait_replicator_flow::configuration::Flow;
 
 use super::deleted_topics::{begin_recreated, mark_leftovers};
 use super::export::export;
@@ -178,7 +177,8 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
             steps.finish_repair().await?;
             mark_leftovers(steps, findings).await?;
             pass_returned(steps, Direction::Forward, findings).await?;
-            skip(leg, outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?).await
+            skip_outdated(leg, outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?, findings)
+                .await
         };
         steps.start_forward(prepare).await?;
         let reason = format!("{left} offsets are still to be copied to {}", leg.flow.target);
@@ -205,7 +205,7 @@ pub(super) async fn skip_unsent(
     findings: &mut Findings,
 ) -> Result<(), NotDone> {
     let Starting { leg, opened, resting, direction, .. } = starting;
-    let (id, Flow { source, target, .. }) = (leg.flow.id(), &leg.flow);
+    let source = &leg.flow.source;
     // The count of a failback is complete. Otherwise any offset before the move may be unsent.
     let mut unsent = match resting.is_settled {
         true => ranges_of(unsent_of(findings)),
@@ -257,10 +257,22 @@ pub(super) async fn skip_unsent(
         let home = (leg.remote_topic(&place.0), place.1);
         first <= last && starting.refill().is_none_or(|repair| repair.damage(&home).is_none())
     });
-    let outdated = outdated_ranges(steps, *direction, unsent).await?;
+    skip_outdated(leg, outdated_ranges(steps, *direction, unsent).await?, findings).await
+}
+
+async fn skip_outdated(
+    leg: &Leg,
+    outdated: Vec<SkippedRange>,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
     if !outdated.is_empty() {
-        findings.note(format!("some records from before an earlier failover are not copied, because their keys have newer values at {target}; \
-             `strait status {id} losses` lists them"));
+        let offsets: i64 = outdated.iter().map(|(_, first, last)| last - first + 1).sum();
+        findings.note(format!(
+            "some records from before an earlier failover are not copied, because their keys have newer values at {}; \
+             `strait status {} losses` lists their offsets ({offsets} in all)",
+            leg.flow.target,
+            leg.flow.id()
+        ));
     }
     skip(leg, outdated).await
 }

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use strait_failover::operation::{Operation, OperationKind, OperationState};
-use strait_failover::report::{Report, UnsentPartition};
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
+use strait_failover::report::{Findings, Report, UnsentPartition};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
@@ -118,4 +118,12 @@ pub(super) fn counted_in(context: &FailoverContext, flow: &str, patterns: &[Stri
 /// The refusal of a move without `--unsent`.
 pub(super) fn undecided(records: u64, cluster: &str) -> String {
     format!("{records} records exist only at {cluster}; add `--unsent drop`, `export` or `replay`")
+}
+
+/// The unsent records at the side to which an operation moves clients. A failback has counted them itself.
+pub(super) fn at_destination(steps: &Steps, findings: &Findings) -> Result<Vec<UnsentPartition>, NotDone> {
+    Ok(match steps.asked.kind.leaves() {
+        Side::Source => Waiting::at(steps)?.moving,
+        Side::Target => findings.unsent.clone().unwrap_or_default(),
+    })
 }
