@@ -43,6 +43,8 @@ pub struct PartitionFacts {
     pub keeps_offsets: bool,
     /// The copies have no producer id, so the reverse flow would take them for new records.
     pub has_anonymous_copies: bool,
+    /// Some earlier copies may have none, even if `delivery` has changed since.
+    pub had_anonymous_copies: bool,
     /// If the reverse flow has run since home was emptied, it has noticed that and copied every record.
     pub has_refilled: bool,
     /// The reverse flow was already copying this topic when the operation began, and has checked its position against home itself.
@@ -129,7 +131,10 @@ impl PartitionFacts {
             Some(returned) if is_of_deleted_topic(returned) => {
                 Some(at(if self.may_have_unsent { earliest.unwrap_or(returned.remote) } else { first_new }))
             }
-            Some(returned) => earliest.filter(|offset| returned.remote < *offset).map(at),
+            Some(returned) => earliest
+                .or(self.passes_earlier_copies().then_some(first_new))
+                .filter(|offset| returned.remote < *offset)
+                .map(at),
             // Home has lost the position. It may have kept copies, which only the flow can count off.
             None if self.was_copying && earliest.is_none() && !self.keeps_offsets => None,
             // The flow then begins as it does in any new partition, and leaves the copies out by their producer id.
@@ -144,6 +149,11 @@ impl PartitionFacts {
         }
     }
 
+    /// That would also pass the unsent records before those copies, which the user may have replayed.
+    fn passes_earlier_copies(&self) -> bool {
+        self.had_anonymous_copies && !self.may_have_unsent && !self.keeps_offsets
+    }
+
     /// Whether a new position keeps the offsets equal. If home lacks older records, a flow that can recopy them stops instead.
     pub fn aligns(&self) -> bool {
         self.keeps_offsets && !(self.is_home_replaced && self.can_recopy)
@@ -151,7 +161,7 @@ impl PartitionFacts {
 
     /// Whether a new position keeps the map of earlier runs. Without it, a group that has yet to read their copies would be moved past them.
     pub fn keeps_map(&self, start: Start) -> bool {
-        self.has_anonymous_copies
+        (self.has_anonymous_copies || self.passes_earlier_copies())
             && !start.refills
             && !self.is_home_replaced
             && self.returned.is_some_and(|returned| returned.home <= self.home_end)
@@ -268,6 +278,22 @@ mod tests {
                 expected,
                 "{facts:?}"
             );
+        }
+    }
+
+    #[test]
+    fn copies_of_an_earlier_delivery_are_passed_but_no_records_behind_them() {
+        for (may_have_unsent, expected) in [(false, Some(100)), (true, None)] {
+            let facts = PartitionFacts {
+                copied: Some(Point::new(100, 100)),
+                returned: Some(Point::new(10, 10)),
+                switched_at: Some(150),
+                home_end: 100,
+                had_anonymous_copies: true,
+                may_have_unsent,
+                ..PartitionFacts::default()
+            };
+            assert_eq!(facts.start().map(|start| start.remote_offset), expected);
         }
     }
 }

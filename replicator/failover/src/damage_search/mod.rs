@@ -36,6 +36,8 @@ pub struct CopiedPartition {
     pub has_anonymous_copies: bool,
     /// The same for the opposite flow.
     pub gets_anonymous_copies: bool,
+    /// The opposite flow has done so at some time.
+    pub got_anonymous_copies: bool,
     /// Clients have left in a failover, so the source may have crashed.
     pub is_unplanned: bool,
     pub moved_at_ms: Option<i64>,
@@ -255,7 +257,8 @@ impl<'a, E> Search<'a, E> {
         let Some(at) = at else { return Ok(Expected::Unknown) };
         // The target may have lost records too.
         let start = self.start(Target).await?;
-        if witness == Witness::OppositeMap && at < start && !self.partition.keeps_offsets {
+        let CopiedPartition { keeps_offsets, got_anonymous_copies, .. } = self.partition;
+        if witness == Witness::OppositeMap && at < start && !keeps_offsets && !got_anonymous_copies {
             // Retention has deleted the original, but the map still shows that no application wrote to this offset.
             return Ok(Expected::NoRecord);
         }

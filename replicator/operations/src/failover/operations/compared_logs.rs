@@ -32,7 +32,7 @@ pub(super) struct ComparedLogs<'a> {
     /// The target offset at which each forward map begins.
     map_begins: Offsets,
     copies_at_source: Arc<BTreeSet<i64>>,
-    gets_anonymous_copies: bool,
+    got_anonymous_copies: bool,
     switch_point: SwitchPoint,
 }
 
@@ -57,7 +57,7 @@ impl<'a> ComparedLogs<'a> {
         }
         Ok(Self {
             leg,
-            gets_anonymous_copies: steps.context.has_copied_anonymously(&back_leg.flow),
+            got_anonymous_copies: steps.context.has_copied_anonymously(&back_leg.flow),
             back_leg,
             ledger: accounts.map(|one| ((one.topic, one.partition), one.not_copied)).collect(),
             map_begins: forward.begins().await?,
@@ -124,7 +124,8 @@ impl<'a> ComparedLogs<'a> {
         facts.keeps_offsets = flow.keeps_offsets(&place.0);
         facts.copies_uncommitted = IsolationLevel::from(flow.isolation) == IsolationLevel::ReadUncommitted;
         facts.has_anonymous_copies = !flow.has_producer_id();
-        facts.gets_anonymous_copies = self.gets_anonymous_copies;
+        facts.gets_anonymous_copies = !self.back_leg.flow.has_producer_id();
+        facts.got_anonymous_copies = self.got_anonymous_copies;
         (facts.is_unplanned, facts.moved_at_ms) = (self.switch_point.is_unplanned, self.switch_point.at_ms);
         facts
     }

@@ -106,9 +106,8 @@ async fn choose(
     let recreated = recreated_partitions(opposite).await?;
     let mut of_flow = PartitionFacts::default();
     of_flow.may_have_unsent = resting.has_unsent || steps.was_two_way()?;
-    // Passing the copies of an earlier `delivery` would also pass the unsent records before them, which the user may have replayed.
-    of_flow.has_anonymous_copies = !opposite.flow.has_producer_id()
-        || !of_flow.may_have_unsent && steps.context.has_copied_anonymously(&opposite.flow);
+    of_flow.has_anonymous_copies = !opposite.flow.has_producer_id();
+    of_flow.had_anonymous_copies = steps.context.has_copied_anonymously(&opposite.flow);
     of_flow.was_copying = starting.was_copying;
     of_flow.begins_at_latest = lacks_latest_ends(&leg.flow, &*leg.target_state().await?);
     of_flow.can_recopy = !steps.context.control.is_derived(&leg.flow.id());
