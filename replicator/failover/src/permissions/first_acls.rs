@@ -15,6 +15,8 @@ pub struct FirstAcls {
     others: BTreeSet<String>,
     /// The patterns that would give their first ACL to topics which are created later.
     pub prefixes: BTreeSet<TopicPattern>,
+    /// The patterns under which every topic has an ACL anyway.
+    guarded: BTreeSet<TopicPattern>,
 }
 
 impl FirstAcls {
@@ -32,7 +34,7 @@ impl FirstAcls {
         let (has_acl, gets_acl) = (matcher(present.iter()), matcher(wanted));
         let (topics, others) =
             topics.into_iter().chain(named).partition(|topic| gets_acl(topic) && !has_acl(topic));
-        Self { topics, others, prefixes }
+        Self { topics, others, prefixes, guarded }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -53,8 +55,9 @@ impl FirstAcls {
             let mut guarded = present.iter().filter(|acl| prefix.covers(&acl.topics));
             guarded.all(|acl| present.contains(&own_acl(acl.topics.clone())))
         });
+        let guarded = &self.guarded | &harmless;
         let own = self.topics.iter().map(TopicPattern::literal).chain(harmless).map(own_acl).collect();
-        (own, Self { topics: BTreeSet::new(), others: &self.topics | &self.others, prefixes })
+        (own, Self { topics: BTreeSet::new(), others: &self.topics | &self.others, prefixes, guarded })
     }
 
     /// Narrows ACLs so that these topics get none, and stay open to everybody.
@@ -62,6 +65,10 @@ impl FirstAcls {
         acls.retain(|acl| acl.topics.prefix().is_some() || !self.topics.contains(&acl.topics.name));
         let too_wide = acls.extract_if(.., |acl| self.prefixes.contains(&acl.topics)).collect();
         acls.extend(restated(&too_wide, self.others.iter().zip(&self.others)));
+        for acl in too_wide {
+            let narrower = self.guarded.iter().filter(|prefix| acl.topics.covers(prefix));
+            acls.extend(narrower.map(|prefix| TopicAcl { topics: prefix.clone(), ..acl.clone() }));
+        }
     }
 }
 
@@ -119,5 +126,16 @@ mod tests {
             assert!(own.iter().map(|acl| &acl.topics.name).eq(for_strait), "{present:?}");
             assert!(wanted.iter().map(|acl| &acl.topics.name).eq([for_shop]), "{present:?}");
         }
+    }
+
+    #[test]
+    fn a_withheld_prefix_is_still_granted_for_a_narrower_one_that_has_acls() {
+        let narrower = write(TopicPattern::prefixed("shop.eu."));
+        let present = [TopicAcl { operation: Operation::READ, ..narrower.clone() }].into();
+        let mut wanted = BTreeSet::from([write(TopicPattern::prefixed("shop."))]);
+        let (own, withheld) =
+            FirstAcls::new(Vec::new(), &present, wanted.iter()).keep_for("User:strait", &present);
+        withheld.withhold(&mut wanted);
+        assert_eq!((own, wanted), (Vec::new(), [narrower].into()));
     }
 }

@@ -92,6 +92,13 @@ pub(super) async fn keep_access(
                 &Vec::from_iter(of_topics.iter().map(acl_as_request).chain(others)),
             )
             .await?;
+            if let Some(acl) = of_topics.iter().find(|acl| acl.topics.prefix().is_some()) {
+                findings.note(format!(
+                    "to keep its access at {alias}, Strait has allowed {own} all operations on patterns such as `{}`; these ACLs stay \
+                     until you delete them",
+                    acl.topics.name
+                ));
+            }
             return Ok(withheld);
         }
         Ok(_) => {

@@ -100,7 +100,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     if let Some(prefix) = withheld.prefixes.first() {
         findings.note_gap(format!(
             "the ACLs for patterns such as `{}` were created at {alias} only for the existing topics, because they would lock Strait out \
-             of new ones. New topics are open to everybody until you create these ACLs for Strait and the applications",
+             of new ones. New topics without an ACL are open to everybody until you create these ACLs for Strait and the applications",
             prefix.name
         ));
     }
