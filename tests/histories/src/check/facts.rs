@@ -275,8 +275,8 @@ pub(crate) struct Facts {
     /// The groups that a running move has sent on before their offsets, each with its `known_since` or `resumed_at`. The report decides whether
     /// the move could know of them.
     pub(crate) early_starts: Vec<(Option<SystemTime>, Failure)>,
-    /// The clusters that have refused Strait's commits of offsets for some time.
-    pub(crate) refused_commits_at: BTreeSet<Site>,
+    /// The clusters that have refused Strait's commits of offsets for longer than a step waits: for which topic, and until when.
+    pub(crate) refused_commits: Vec<(Site, Option<Topic>, SystemTime)>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
@@ -363,7 +363,7 @@ impl Facts {
             named: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
             early_starts: Vec::new(),
-            refused_commits_at: BTreeSet::new(),
+            refused_commits: Vec::new(),
             notes: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
@@ -554,16 +554,19 @@ impl Facts {
         self.early_starts.retain(|(known_since, _)| *known_since <= Some(last_read));
     }
 
-    /// No move can bring the offsets of a group to a cluster that keeps refusing them. A report has named this group as failed.
-    pub(crate) fn excuse_refused_group(&mut self, name: &str, site: Site) {
-        if !self.refused_commits_at.contains(&site) {
-            return;
-        }
-        self.early_starts.retain(|(_, Failure { detail, .. })| {
-            !detail.starts_with(&format!("{name} ")) || !detail.contains(&format!(" at {site} "))
-        });
-        for (_, reader) in self.readers.iter_mut().filter(|((group, _), _)| group.to_string() == name) {
-            reader.committed.take_if(|(_, committed_at)| *committed_at != site);
+    /// No move can bring the offsets of a group to a cluster that refuses them until its `last_attempt`. A report has named this group as
+    /// failed.
+    pub(crate) fn excuse_refused_group(&mut self, name: &str, site: Site, last_attempt: SystemTime) {
+        for ((group, topic), reader) in &mut self.readers {
+            let is_refused = self.refused_commits.iter().any(|(at, only, until)| {
+                *at == site && only.is_none_or(|only| only == *topic) && *until >= last_attempt
+            });
+            if is_refused && group.to_string() == name {
+                reader.committed.take_if(|(_, committed_at)| *committed_at != site);
+                let words = [format!("{group} reads "), topic.to_string(), format!(" at {site} ")];
+                self.early_starts
+                    .retain(|(_, failure)| !words.iter().all(|word| failure.detail.contains(word)));
+            }
         }
     }
 

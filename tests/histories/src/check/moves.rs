@@ -19,6 +19,8 @@ pub(crate) struct BeforeMove {
     /// Both clusters are up to date, so `strait move --topics` has to work in either direction.
     should_take_topics: bool,
     is_one_way: bool,
+    /// The next record of some group was never copied, so its offset has no translation.
+    has_unmapped_group: bool,
     /// The source partitions that the flow had stopped because their logs no longer matched the copy.
     stopped: BTreeSet<(String, i32)>,
     /// For each group and topic, the records that it was going to read again anyway.
@@ -54,6 +56,7 @@ impl BeforeMove {
             stopped: stopped.map(|(_, one)| (one.topic.clone(), one.partition)).collect(),
             should_pass: should_pass(facts, asked),
             is_one_way: !facts.has(Circumstance::TwoWay) && !facts.has(Circumstance::Edit),
+            has_unmapped_group: stands_before_copy(facts, asked.destination()),
             should_take_topics: asked.names_cluster
                 && asked.operation != Operation::Failover
                 && !facts.has(Circumstance::TwoWay)
@@ -78,7 +81,8 @@ impl BeforeMove {
         let is_advised = reason.contains("is not ready: drill: ")
             && interruptions.iter().any(|cause| reason.contains(cause))
             && !reason.contains("same_offsets: ");
-        (self.should_pass && !is_advised
+        let is_true = self.has_unmapped_group && reason.contains("is not ready: groups: ");
+        (self.should_pass && !is_advised && !is_true
             || self.is_one_way && reason.contains("you have configured the reverse flow")
             || self.should_take_topics && reason.contains("expected no topics"))
         .then(|| {
@@ -91,7 +95,10 @@ impl BeforeMove {
 
     pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
         let has_passed = report.result == "passed";
-        let failed = (self.should_pass && !has_passed && !is_rightly_incomplete(facts, report)).then(|| {
+        let failed = (self.should_pass
+            && !has_passed
+            && !is_rightly_incomplete(facts, report, self.has_unmapped_group))
+        .then(|| {
             Failure::new(
                 Symptom::HealthyMoveFailed,
                 format!("the {} ended as {}", self.asked.operation, report.summary()),
@@ -251,16 +258,17 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
         .into_iter()
         .any(|one| facts.has(one))
-        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets)
-        || stands_before_copy(facts, asked.destination());
+        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets);
     is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
 }
 
 /// Whether the history has a cause for each reason that keeps a move from passing.
-fn is_rightly_incomplete(facts: &Facts, report: &Report) -> bool {
+fn is_rightly_incomplete(facts: &Facts, report: &Report, has_unmapped_group: bool) -> bool {
     // `offsets.rs` judges whether the jump could have been longer.
     let is_true = |gap: &String| {
-        gap.contains(SHORT_JUMP) || gap.contains("was created again") && facts.has(Circumstance::DeletedTopic)
+        gap.contains(SHORT_JUMP)
+            || gap.ends_with("the offset map does not cover it") && has_unmapped_group
+            || gap.contains("was created again") && facts.has(Circumstance::DeletedTopic)
     };
     let lacks_transactions = facts.status.flows.iter().any(|(_, flow)| {
         facts.setup.missing_calls == Some((flow.target, Calls::Transactions))

@@ -658,20 +658,25 @@ fn a_group_may_skip_only_the_new_records_below_an_offset_that_a_report_says_was_
 
 #[test]
 fn a_failed_group_is_excused_only_if_its_destination_has_refused_commits() {
-    for (named, refusing, is_excused) in
-        [("billing", West, true), ("search", West, false), ("billing", East, false)]
-    {
+    let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+    for (named, refusal, is_excused) in [
+        ("billing", (West, None, at(11)), true),
+        ("search", (West, None, at(11)), false),
+        ("billing", (East, None, at(11)), false),
+        ("billing", (West, Some(Topic::Prices), at(11)), false),
+        ("billing", (West, None, at(9)), false),
+    ] {
         let mut facts = healthy(Topic::Orders);
         let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
         (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
         move_clients(&mut facts, Topic::Orders);
         let early = check_start_of_read(&facts, Group::Billing, Topic::Orders, true).expect("an early start");
         facts.early_starts.push((None, early));
-        facts.refused_commits_at.insert(refusing);
-        facts.excuse_refused_group(named, West);
+        facts.refused_commits.push(refusal);
+        facts.excuse_refused_group(named, West, at(10));
         let expected =
             if is_excused { &[][..] } else { &[Symptom::GroupLostOffset, Symptom::GroupSentEarly] };
-        assert_eq!(symptoms(&facts), expected, "{named}, {refusing}");
+        assert_eq!(symptoms(&facts), expected, "{named}, {refusal:?}");
     }
 }
 

@@ -1,6 +1,6 @@
 //! Injects faults, and notes what each of them excuses.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
 use strait_client::TopicPartition;
@@ -20,6 +20,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 const RETENTION: Duration = DAY.saturating_mul(7);
 /// Makes DeleteRecords delete up to the high watermark.
 const ALL_RECORDS: i64 = -1;
+/// The default of `--step-timeout`.
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 /// A flow lists the source's partitions every 2 s.
 const DISCOVERY_TIME: Duration = Duration::from_millis(2_900);
 
@@ -38,8 +40,11 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
             lines.refuse(site, refusal);
             stage.note(Circumstance::Refusal);
             stage.facts().troubled_topics.extend(refusal.topic);
-            if refusal.api_key == ApiKey::OFFSET_COMMIT.0 && refusal.seconds.is_some() {
-                stage.facts().refused_commits_at.insert(site);
+            if refusal.api_key == ApiKey::OFFSET_COMMIT.0
+                && let Some(time) =
+                    refusal.seconds.map(Duration::from_secs).filter(|time| *time >= STEP_TIMEOUT)
+            {
+                stage.facts().refused_commits.push((site, refusal.topic, SystemTime::now() + time));
             }
             if refusal.takes_effect && refusal.api_key == ApiKey::PRODUCE.0 {
                 *stage.facts().unacknowledged_seconds.entry(site).or_default() +=

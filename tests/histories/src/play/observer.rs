@@ -222,12 +222,12 @@ impl Observer {
         }
         if let Some(last_read) = report.operation.last_read_before_switch() {
             facts.excuse_unknown_groups(last_read);
+            for failed in report.findings.groups.iter().filter(|moved| moved.state == "failed") {
+                facts.excuse_refused_group(&failed.group, running.asked.destination(), last_read);
+            }
         }
         if is_done {
             facts.excuse_named_groups(&report.findings.gaps);
-            for failed in report.findings.groups.iter().filter(|moved| moved.state == "failed") {
-                facts.excuse_refused_group(&failed.group, running.asked.destination());
-            }
         }
         // The operator has taken a topic out of the flow while its clients were away, and the report says what that has cost.
         if is_done && facts.has(Circumstance::Edit) {
