@@ -2,9 +2,7 @@
 
 use std::collections::HashMap;
 
-use strait_wire::batch::{
-    BatchError, BatchHeader, ClosedBatch, DecompressionLimit, Record, control_record, open,
-};
+use strait_wire::batch::{BatchError, BatchHeader, ClosedBatch, DecompressionLimit, Record, marker_in, open};
 
 use super::keys::Keys;
 use super::transactions::Transactions;
@@ -52,10 +50,10 @@ impl Filter<'_> {
 
     fn keep_marker(&mut self, batch: &ClosedBatch) -> Result<Kept, BatchError> {
         // An earlier cleaning has removed its record, and kept the batch.
-        if batch.header().records_count == 0 {
+        let Some(marker) = marker_in(batch)? else {
             return Ok(Kept { batch: self.rest(batch, &[], false)?, aborted: None });
-        }
-        let marker = self.transactions.on_marker(batch.header(), control_record(batch)?.kind);
+        };
+        let marker = self.transactions.on_marker(batch.header(), marker.kind);
         let is_expired = horizon(batch.header()).is_some_and(|horizon| horizon <= self.now_ms);
         let records = if marker.is_needless && is_expired { Vec::new() } else { open(batch, OPENED)? };
         let batch = self.rest(batch, &records, marker.is_needless)?;

@@ -96,12 +96,10 @@ fn find_keys(request: &Request) -> Result<Keys, LogError> {
                 Err(error) if error.is_damage() => continue,
                 batch => batch?,
             };
+            let damaged = |source| LogError::damaged(segment.path(), found.position, source);
             if !header.attributes.is_control() && !transactions.on_records(&header) {
-                put_keys(&mut keys, &batch, request.first_dirty)
-                    .map_err(|source| LogError::damaged(segment.path(), found.position, source))?;
-            } else if header.attributes.is_control() && header.records_count > 0 {
-                let marker = strait_wire::batch::control_record(&batch)
-                    .map_err(|source| LogError::damaged(segment.path(), found.position, source))?;
+                put_keys(&mut keys, &batch, request.first_dirty).map_err(damaged)?;
+            } else if let Some(marker) = strait_wire::batch::marker_in(&batch).map_err(damaged)? {
                 transactions.on_marker(&header, marker.kind);
             }
             keys.reach(header.next_offset());

@@ -1,7 +1,7 @@
 //! Repairs batches of which a single byte is wrong, where its value can be computed: fields that no checksum covers, the
 //! checksum itself, and any byte of a marker. Without its marker a transaction would stay open, and hide all after it.
 
-use strait_wire::batch::{ClosedBatch, ControlKind, HEADER_LENGTH, control_record, crc32c};
+use strait_wire::batch::{ClosedBatch, ControlKind, HEADER_LENGTH, crc32c, marker_in};
 
 const MAGIC: u8 = 2;
 /// Bytes before the length counts.
@@ -53,6 +53,8 @@ fn repaired_marker(mut bytes: Vec<u8>, crc: u32) -> Option<ClosedBatch> {
 }
 
 fn is_marker(batch: &ClosedBatch) -> bool {
-    let kind = || control_record(batch).map(|marker| marker.kind);
-    batch.header().attributes.is_control() && matches!(kind(), Ok(ControlKind::Abort | ControlKind::Commit))
+    marker_in(batch)
+        .ok()
+        .flatten()
+        .is_some_and(|marker| matches!(marker.kind, ControlKind::Abort | ControlKind::Commit))
 }

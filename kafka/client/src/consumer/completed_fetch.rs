@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use strait_wire::batch::{
     BatchError, BatchIter, ClosedBatch, ControlKind, DecompressionLimit, Entry, Record, closed_batches,
-    control_record, open,
+    marker_in, open,
 };
 use strait_wire::message::fetch::AbortedTransaction;
 
@@ -154,8 +154,7 @@ impl CompletedFetch {
 
     fn on_control_batch(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
         self.begin_aborted(batch.header().last_offset());
-        // Compaction may have emptied the batch.
-        if batch.header().records_count > 0 && control_record(batch)?.kind == ControlKind::Abort {
+        if marker_in(batch)?.is_some_and(|marker| marker.kind == ControlKind::Abort) {
             self.aborted_producers.remove(&batch.header().producer_id);
         }
         Ok(())

@@ -25,6 +25,12 @@ pub struct ControlRecord {
 /// Enough for every control record.
 const LIMIT: DecompressionLimit = DecompressionLimit(64 << 10);
 
+/// The marker of any batch of a log. A batch of data has none, and neither has a control batch that compaction has emptied.
+pub fn marker_in(batch: &ClosedBatch) -> Result<Option<ControlRecord>, BatchError> {
+    let header = batch.header();
+    (header.attributes.is_control() && header.records_count > 0).then(|| control_record(batch)).transpose()
+}
+
 /// Decodes the record of a control batch. Its key is version and type, two bytes each.
 pub fn control_record(batch: &ClosedBatch) -> Result<ControlRecord, BatchError> {
     let base_offset = batch.header().base_offset;

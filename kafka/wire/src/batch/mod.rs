@@ -37,7 +37,7 @@ pub use assign::AssignedBatch;
 pub use builder::{BatchBuilder, reencode};
 pub use closed::{BatchIter, ClosedBatch, Entry, closed_batches};
 pub use compress::{Compression, DecompressionLimit};
-pub use control::{ControlKind, ControlRecord, control_record};
+pub use control::{ControlKind, ControlRecord, control_record, marker_in};
 pub use crc::crc32c;
 pub use decompressor::Decompressor;
 pub use error::{BatchError, CorruptBatchError, RecordTooLargeError};

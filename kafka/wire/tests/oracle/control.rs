@@ -1,6 +1,8 @@
 //! Markers that end transactions.
 
-use strait_wire::batch::{Compression, ControlKind, ControlRecord, Entry, closed_batches, control_record};
+use strait_wire::batch::{
+    Compression, ControlKind, ControlRecord, Entry, closed_batches, control_record, marker_in,
+};
 
 use crate::generate::raw::{RawBatch, RawRecord};
 
@@ -33,4 +35,19 @@ fn markers_tell_how_a_transaction_ended() {
 fn a_control_batch_without_a_marker_is_refused() {
     assert_eq!(marker(None, None), None);
     assert_eq!(marker(Some(&[0, 0, 0]), None), None);
+}
+
+#[test]
+fn neither_data_nor_an_emptied_control_batch_has_a_marker() {
+    let commit = RawRecord { key: Some(vec![0, 0, 0, 1]), ..RawRecord::default() };
+    for (attributes, records, kind) in [
+        (TRANSACTIONAL_CONTROL, vec![commit.clone()], Some(ControlKind::Commit)),
+        (TRANSACTIONAL_CONTROL, Vec::new(), None),
+        (0, vec![commit], None),
+    ] {
+        let batch = RawBatch { attributes, records, ..RawBatch::default() };
+        let mut entries = closed_batches(batch.bytes(Compression::None).into());
+        let Some(Ok(Entry::Closed(batch))) = entries.next() else { panic!("no batch") };
+        assert_eq!(marker_in(&batch).expect("a readable batch").map(|marker| marker.kind), kind);
+    }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, control_record};
+use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, marker_in};
 
 use super::identity::Identities;
 use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
@@ -257,7 +257,7 @@ impl<'a> EndSearch<'a> {
 
 /// Nothing says how the transaction of a marker ended if compaction has emptied it.
 fn is_commit(marker: &ClosedBatch) -> Result<bool, BatchError> {
-    Ok(marker.header().records_count > 0 && control_record(marker)?.kind == ControlKind::Commit)
+    Ok(marker_in(marker)?.is_some_and(|marker| marker.kind == ControlKind::Commit))
 }
 
 /// A fetch below the log's end has returned no batch. A broker answers so when its read from tiered storage times out.

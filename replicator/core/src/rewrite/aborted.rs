@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use strait_wire::batch::{ClosedBatch, ControlKind, control_record};
+use strait_wire::batch::{ClosedBatch, ControlKind, marker_in};
 use strait_wire::message::fetch::PartitionData;
 
 use super::Poison;
@@ -43,18 +43,16 @@ impl AbortedTransactions {
             self.producers.insert(producer_id);
         }
         if header.attributes.is_control() {
-            if header.records_count > 0 && is_abort_marker(batch)? {
+            let unreadable = |source| Poison::UnreadableBatch {
+                base_offset: header.base_offset,
+                last_offset: last,
+                source,
+            };
+            if marker_in(batch).map_err(unreadable)?.is_some_and(|marker| marker.kind == ControlKind::Abort) {
                 self.producers.remove(&header.producer_id);
             }
             return Ok(false);
         }
         Ok(header.attributes.is_transactional() && self.producers.contains(&header.producer_id))
     }
-}
-
-fn is_abort_marker(batch: &ClosedBatch) -> Result<bool, Poison> {
-    let (base_offset, last_offset) = (batch.header().base_offset, batch.header().last_offset());
-    let unreadable = |source| Poison::UnreadableBatch { base_offset, last_offset, source };
-    let control = control_record(batch).map_err(unreadable)?;
-    Ok(control.kind == ControlKind::Abort)
 }

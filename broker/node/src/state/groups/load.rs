@@ -2,7 +2,7 @@
 
 use strait_broker_core::group::{GroupSettings, Groups};
 use strait_broker_core::internal_record::GroupRecord;
-use strait_wire::batch::{ClosedBatch, ControlKind, control_record};
+use strait_wire::batch::{ClosedBatch, ControlKind, marker_in};
 
 use crate::state::internal_log::{self, InternalReadError};
 use crate::state::leadership::Leadership;
@@ -20,13 +20,10 @@ fn replay(
 ) -> Result<(), InternalReadError> {
     let header = batch.header();
     if header.attributes.is_control() {
-        // Compaction may have emptied it.
-        if header.records_count > 0 {
-            match control_record(batch)?.kind {
-                ControlKind::Commit => groups.end_transaction(header.producer_id, true),
-                ControlKind::Abort => groups.end_transaction(header.producer_id, false),
-                ControlKind::Other(_) => {}
-            }
+        match marker_in(batch)?.map(|marker| marker.kind) {
+            Some(ControlKind::Commit) => groups.end_transaction(header.producer_id, true),
+            Some(ControlKind::Abort) => groups.end_transaction(header.producer_id, false),
+            Some(ControlKind::Other(_)) | None => {}
         }
         return Ok(());
     }

@@ -3,7 +3,7 @@
 use strait_broker_core::producer_state::Producers;
 use strait_broker_core::replica::{EpochEnd, LogOffsets, ReplicaLog};
 use strait_broker_log::{LogError, PartitionLog};
-use strait_wire::batch::{ClosedBatch, control_record};
+use strait_wire::batch::{ClosedBatch, marker_in};
 
 use super::producers::{index_aborted, keep_snapshot, replay};
 use crate::system::clock::now_ms;
@@ -58,9 +58,10 @@ impl ReplicaLog for LocalLog<'_> {
             }
             let (written, rest) = batches.split_at(infos.len());
             for batch in written {
-                // A control batch that compaction emptied has no marker.
-                let marker = batch.header().attributes.is_control().then(|| control_record(batch).ok());
-                index_aborted(self.log, self.producers.replay(batch.header(), marker.flatten()));
+                index_aborted(
+                    self.log,
+                    self.producers.replay(batch.header(), marker_in(batch).ok().flatten()),
+                );
             }
             batches = rest;
         }
