@@ -297,18 +297,14 @@ pub struct Bisection {
 }
 
 impl Bisection {
-    pub fn new(offsets: Range<i64>) -> Self {
+    /// `has_damage` says that the log is known to have lost what followed these offsets.
+    pub fn new(offsets: Range<i64>, has_damage: bool) -> Self {
         Self {
             last: Some(offsets.start.max(offsets.end - PROBED_OFFSETS)..offsets.end),
             first_replaced: offsets.end,
-            has_damage: false,
+            has_damage,
             offsets,
         }
-    }
-
-    /// For a log that is known to have lost what followed these offsets.
-    pub fn before_damage(offsets: Range<i64>) -> Self {
-        Self { has_damage: true, ..Self::new(offsets) }
     }
 
     /// The offset from which to look for something to compare next.
@@ -376,19 +372,19 @@ mod tests {
             ("=.....xx", 6),
             ("=x...", 1),
         ] {
-            assert_eq!(first_replaced(Bisection::new, log), expected, "{log}");
+            assert_eq!(first_replaced(log, false), expected, "{log}");
         }
     }
 
     #[test]
     fn suspect_records_at_the_end_of_a_shortened_log_count_as_replaced() {
         for (log, expected) in [("===nn", 3), ("==n??", 2), ("n====", 5), ("?????", 5)] {
-            assert_eq!(first_replaced(Bisection::before_damage, log), expected, "{log}");
+            assert_eq!(first_replaced(log, true), expected, "{log}");
         }
     }
 
-    fn first_replaced(begin: fn(Range<i64>) -> Bisection, log: &str) -> i64 {
-        let mut search = begin(0..log.len() as i64);
+    fn first_replaced(log: &str, has_damage: bool) -> i64 {
+        let mut search = Bisection::new(0..log.len() as i64, has_damage);
         while let Some(offset) = search.question() {
             let found = (0..).zip(log.chars()).find(|(at, sign)| *at >= offset && *sign != '.');
             let probe = |sign| match sign {

@@ -164,9 +164,7 @@ impl<'a, E> Search<'a, E> {
 
     /// The first offset below `until` whose record differs from its copy; `until` if the last copied record is the same.
     async fn first_replaced(&self, until: i64, has_lost_more: bool) -> Result<i64, E> {
-        let offsets = self.start(Source).await?..until;
-        let mut search =
-            if has_lost_more { Bisection::before_damage(offsets) } else { Bisection::new(offsets) };
+        let mut search = Bisection::new(self.start(Source).await?..until, has_lost_more);
         while let Some(offset) = search.question() {
             search.answer(offset, self.probe(offset, until).await?);
         }
