@@ -100,16 +100,17 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
         own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
         copied,
     });
-    reverse = with_topic_settings(reverse, flow, &names, copied)?;
+    let mut flow = flow.clone();
+    if reverse.delivery != Delivery::ExactlyOnce {
+        // The user may have given up equal offsets on the way back, because its target has no transactions.
+        flow.offsets = Offsets::Translated;
+        flow.topic_settings.iter_mut().for_each(|table| table.offsets = None);
+    }
+    reverse = with_topic_settings(reverse, &flow, &names, copied)?;
     let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } = names;
     let (rename, replacement) =
         if rename_pattern.is_some() { (Rename::Regex, "${1}") } else { (Rename::Identity, "") };
     reverse.offsets = flow.offsets;
-    if reverse.may_keep_offsets() && reverse.delivery != Delivery::ExactlyOnce {
-        // The user has given up equal offsets on the way back, because its target has no transactions.
-        reverse.offsets = Offsets::Translated;
-        reverse.topic_settings.iter_mut().for_each(|table| table.offsets = None);
-    }
     reverse.topics = topics;
     reverse.topics_exclude = topics_exclude;
     reverse.rename = rename;
