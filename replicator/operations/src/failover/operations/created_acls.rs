@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use strait_client::{Acl, Cluster};
 use strait_failover::operation::{OperationKind, Side};
-use strait_replicator_core::acl_plan::{AclOrigin, TopicAcl};
+use strait_replicator_core::acl_plan::{AclOrigin, Permission, TopicAcl};
 use strait_replicator_core::state_record::{Key, State, Value};
 use strait_replicator_flow::flow::acl_as_request;
 use strait_replicator_flow::state_topic::{StateError, StateTopic};
@@ -61,6 +61,11 @@ impl CreatedAcls {
 
     pub(super) fn all(&self) -> &BTreeSet<TopicAcl> {
         &self.made
+    }
+
+    /// Takes the ACLs with which Strait has closed the side out of a listing.
+    pub(super) fn remove_denials_from(&self, listed: &mut BTreeSet<TopicAcl>) {
+        listed.retain(|acl| acl.permission == Permission::Allow || !self.all().contains(acl));
     }
 
     fn key(&self, acl: &TopicAcl) -> Key {

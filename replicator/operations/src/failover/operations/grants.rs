@@ -18,6 +18,7 @@ use strait_replicator_flow::configuration::{Flow, Rename};
 use strait_replicator_flow::flow::{acl_as_request, subnet_support};
 use tokio::time::{Instant, timeout};
 
+use super::created_acls::CreatedAcls;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
@@ -156,7 +157,10 @@ impl Steps {
     /// The Write permissions and other needs at the target: from the source if it answers at once, and otherwise as stored.
     pub(super) async fn needs_in_failover(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
         let control = &self.context.control;
-        let asked = async { read_unless_emptied(&self.context, &self.leg(Direction::Forward).await?).await };
+        let asked = async {
+            let leg = self.leg(Direction::Forward).await?;
+            read_unless_emptied(&self.context, &leg, self.acls_before_closing(&leg).await?).await
+        };
         let read = match self.context.is_away(&self.alias(Side::Source)?) {
             true => None,
             false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok).flatten(),
@@ -181,6 +185,14 @@ impl Steps {
             .filter(|before| before.id.ends_with(OperationKind::Failback.as_str()))
             .map(|before| self.revoked_by(&before.id));
         Ok((&for_topics(permissions, some_topics) | &revoked.transpose()?.unwrap_or_default(), needs))
+    }
+
+    /// The ACLs of the source without the changes by which this operation has closed it.
+    async fn acls_before_closing(&self, leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
+        let Some(mut acls) = source_acls(leg).await? else { return Ok(None) };
+        CreatedAcls::open(self, Side::Source).await?.remove_denials_from(&mut acls.of_topics);
+        acls.of_topics.extend(self.revoked()?);
+        Ok(Some(acls))
     }
 
     /// If a failover replaces a failback or a reverse before clients have left the target, returns the Write permissions which that
@@ -285,6 +297,10 @@ pub(super) async fn read_acls(cluster: &Cluster, alias: &str) -> Result<Option<C
     cluster_acls::read(cluster).await.map_err(|error| NotDone::at_cluster(alias, &error))
 }
 
+async fn source_acls(leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
+    read_acls(&leg.source, &leg.flow.source).await
+}
+
 /// Keeps storing what a failover would need, for the day when the source no longer answers.
 pub(super) async fn keep_stored(context: &FailoverContext) {
     // By flow: until when its topics are listed again only if something has changed.
@@ -314,7 +330,8 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
 
 /// Whether the stored needs are still those of the topics that were listed last. Listing those of a large cluster takes long.
 async fn is_stored(context: &FailoverContext, leg: &Leg) -> Result<bool, NotDone> {
-    let (permissions, needs) = read_for_topics(context, leg, leg.listed_topics().await?).await?;
+    let (permissions, needs) =
+        read_for_topics(context, leg, leg.listed_topics().await?, source_acls(leg).await?).await?;
     let (control, id) = (&context.control, leg.flow.id());
     Ok(control.document(&id, WITHHELD)?.unwrap_or_default() == permissions
         && control.document(&id, FOR_TARGET)?.unwrap_or_default() == needs)
@@ -323,7 +340,9 @@ async fn is_stored(context: &FailoverContext, leg: &Leg) -> Result<bool, NotDone
 /// Stores what a failover of this flow would need.
 pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
     let (control, id) = (&context.control, leg.flow.id());
-    let Some((permissions, needs)) = read_unless_emptied(context, leg).await? else { return Ok(()) };
+    let Some((permissions, needs)) = read_unless_emptied(context, leg, source_acls(leg).await?).await? else {
+        return Ok(());
+    };
     // An operation may have closed the source meanwhile.
     if context
         .active_record(&leg.flow)
@@ -344,8 +363,9 @@ pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> 
 async fn read_unless_emptied(
     context: &FailoverContext,
     leg: &Leg,
+    acls: Option<ClusterAcls>,
 ) -> Result<Option<(Vec<WritePermission>, Needs)>, NotDone> {
-    let read = read_at_source(context, leg).await?;
+    let read = read_for_topics(context, leg, leg.topics().await?, acls).await?;
     let stored = context.control.intact_document(&leg.flow.id(), WITHHELD).unwrap_or_default();
     let has_lost_some = !BTreeSet::from_iter(&stored).is_subset(&read.0.iter().collect());
     let is_emptied = application_topics(leg.selection(), &*leg.source.metadata().await).is_empty()
@@ -357,16 +377,16 @@ async fn read_at_source(
     context: &FailoverContext,
     leg: &Leg,
 ) -> Result<(Vec<WritePermission>, Needs), NotDone> {
-    read_for_topics(context, leg, leg.topics().await?).await
+    read_for_topics(context, leg, leg.topics().await?, source_acls(leg).await?).await
 }
 
 async fn read_for_topics(
     context: &FailoverContext,
     leg: &Leg,
     topics: Vec<String>,
+    acls: Option<ClusterAcls>,
 ) -> Result<(Vec<WritePermission>, Needs), NotDone> {
     let flow = &leg.flow;
-    let acls = read_acls(&leg.source, &flow.source).await?;
     let mut needs = Needs::read(context, flow, (&flow.source, &leg.source), &topics, acls.as_ref()).await?;
     let Some(acls) = acls else { return Ok((Vec::new(), needs)) };
     let copied = topics.iter().map(|topic| (topic.clone(), leg.remote_topic(topic))).collect();

@@ -77,7 +77,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
         return changed(format!("{alias} has no authorizer that Strait can use, so no ACL was changed"));
     };
     let mut made = CreatedAcls::open(steps, side).await?;
-    present.of_topics.retain(|acl| acl.permission == Permission::Allow || !made.all().contains(acl));
+    made.remove_denials_from(&mut present.of_topics);
     let topics = steps.topics_at(side).await?;
     let mut changes = match moves_clients {
         true => acl_changes::reconcile(steps, (alias, &topics), &present, findings).await?,
