@@ -73,4 +73,7 @@ pub trait Logs: Sync {
 
     /// How many records the flow has copied beyond its stored position.
     fn copied_beyond(&self) -> Answer<'_, i64, Self::Error>;
+
+    /// Whether the topic is compacted at either cluster, or its configs are hidden.
+    fn may_be_compacted(&self) -> Answer<'_, bool, Self::Error>;
 }

@@ -140,7 +140,8 @@ impl<'a, E> Search<'a, E> {
     /// Whether the target has, where the copy of `offset` should be, a record that the source has behind the flow's `position`.
     async fn has_later_copy(&self, offset: i64, position: i64) -> Result<bool, E> {
         let Expected::Record(copy) = self.expected(offset).await? else { return Ok(false) };
-        Ok(copy.timestamp >= 0 && self.find(View::originals(Source), position, &copy).await?.is_some())
+        Ok(copy.timestamp >= 0
+            && self.find(View::originals(Source), position, &copy, Timestamps::Kept).await?.is_some())
     }
 
     /// The target offset behind the copy of the last record that the source has kept, if the flow has copied that record. The source has
@@ -153,7 +154,7 @@ impl<'a, E> Search<'a, E> {
     /// Whatever followed it at the source reached the target later. The source may have lost that flow's map, so the log is searched.
     async fn behind_original(&self, kept: &Record) -> Result<Option<i64>, E> {
         let from = self.logs.offset(Target, Bound::Time(kept.timestamp)).await?;
-        Ok(self.find(View::stored(Target), from, kept).await?.map(|offset| offset + 1))
+        Ok(self.find(View::stored(Target), from, kept, Timestamps::Kept).await?.map(|offset| offset + 1))
     }
 
     /// The first offset from this one on that the flow has copied, with the offset of its copy.
@@ -281,8 +282,21 @@ impl<'a, E> Search<'a, E> {
         if copied == 0 {
             return Ok(Finding::Intact);
         }
-        let kept = self.pass(View::originals(Source), position.source_offset, copied).await?;
-        if kept.is_complete() {
+        let pass = |records| self.pass(View::originals(Source), position.source_offset, records);
+        let mut kept = pass(copied).await?;
+        if self.ends_with_replaced(position, kept).await? {
+            let mut replaced = kept.passed;
+            kept = pass(0).await?;
+            while kept.passed + 1 < replaced {
+                let middle = kept.passed.midpoint(replaced);
+                match pass(middle).await? {
+                    some if some.is_complete() && !self.ends_with_replaced(position, some).await? => {
+                        kept = some
+                    }
+                    _ => replaced = middle,
+                }
+            }
+        } else if kept.is_complete() {
             return Ok(Finding::Intact);
         }
         let copies = self.pass(View::stored(Target), position.target_offset, kept.passed).await?;
@@ -290,6 +304,28 @@ impl<'a, E> Search<'a, E> {
         let opened_at =
             self.partition.opened_at.filter(|at| *at >= position.target_offset).unwrap_or(i64::MAX);
         Ok(Finding::Damaged(Damage::new(kept.next_offset(), copies.next_offset().min(opened_at))))
+    }
+
+    /// Whether the last of the originals that were `counted` from the position on has no copy, so that it has taken the place of a lost
+    /// record. A count identifies a record only if neither log has removed any, and the flow has left none out.
+    async fn ends_with_replaced(&self, position: &StoredPosition, counted: Passage) -> Result<bool, E> {
+        let CopiedPartition { keeps_offsets, copies_uncommitted, ref left_out, .. } = self.partition;
+        if counted.passed == 0
+            || keeps_offsets
+            || copies_uncommitted
+            || left_out.iter().any(|(_, last)| *last >= position.source_offset)
+            || self.start(Source).await? > position.source_offset
+            || self.start(Target).await? > position.target_offset
+        {
+            return Ok(false);
+        }
+        let last = counted.next_offset - 1..counted.next_offset;
+        let Some(original) = self.first(View::originals(Source), last).await? else { return Ok(false) };
+        // The records of other producers can lie between the copies.
+        let all = View { has_uncommitted: true, ..View::stored(Target) };
+        let from = self.pass(all, position.target_offset, counted.passed).await?.next_offset - 1;
+        let copy = self.find(all, from, &original, Timestamps::Replaced).await?;
+        Ok(copy.is_none() && !self.logs.may_be_compacted().await?)
     }
 
     /// The last kept record that the ledger does not list, and that the target should therefore have too.
@@ -328,10 +364,16 @@ impl<'a, E> Search<'a, E> {
     }
 
     /// The offset of the first record from `from` on that equals `wanted`.
-    async fn find(&self, view: View, from: i64, wanted: &Record) -> Result<Option<i64>, E> {
+    async fn find(
+        &self,
+        view: View,
+        from: i64,
+        wanted: &Record,
+        timestamps: Timestamps,
+    ) -> Result<Option<i64>, E> {
         let mut found = None;
         let mut take = |record: Record| {
-            found = Likeness::Whole(Timestamps::Kept).matches(&record, wanted).then_some(record.offset);
+            found = Likeness::Whole(timestamps).matches(&record, wanted).then_some(record.offset);
             found.is_none() && record.offset < from + SEARCHED_OFFSETS
         };
         self.logs.read(view, from, &mut take).await?;

@@ -15,6 +15,7 @@ struct Model {
     /// The source and target offset of each record that the flow's map has, and last of its end.
     map: Vec<(i64, i64)>,
     copied_beyond: i64,
+    is_compacted: bool,
 }
 
 impl Model {
@@ -26,7 +27,7 @@ impl Model {
             target.push(sign);
         }
         map.push((earlier.chars().count() as i64, target.len() as i64));
-        Self { source: source.chars().collect(), target, map, copied_beyond: 0 }
+        Self { source: source.chars().collect(), target, map, copied_beyond: 0, is_compacted: false }
     }
 
     fn log(&self, side: Side) -> &[char] {
@@ -105,6 +106,10 @@ impl Logs for Model {
     fn copied_beyond(&self) -> Answer<'_, i64, Infallible> {
         ready(self.copied_beyond)
     }
+
+    fn may_be_compacted(&self) -> Answer<'_, bool, Infallible> {
+        ready(self.is_compacted)
+    }
 }
 
 fn after_failover() -> CopiedPartition {
@@ -156,8 +161,29 @@ fn the_copies_of_a_killed_daemon_count_too() {
 }
 
 #[test]
+fn new_records_do_not_stand_in_for_those_that_a_killed_daemon_has_copied() {
+    for (source, target, is_compacted, expected) in [
+        ("abcdefx", "abcdef", false, Finding::Intact),
+        ("abcdefx", "abcdyef", false, Finding::Intact),
+        ("abcdex", "abcdef", false, damaged(5, 5)),
+        ("abcd.xyz", "abcdef", false, damaged(4, 4)),
+        ("abcx", "abcdef", false, damaged(3, 3)),
+        ("abc.efx", "abcdef", true, Finding::Intact),
+    ] {
+        let target = target.chars().collect();
+        let model = Model { target, copied_beyond: 3, is_compacted, ..Model::of("abc", "", source) };
+        assert_eq!(model.examine(after_failover()), expected, "{source}");
+    }
+}
+
+#[test]
 fn a_count_in_compacted_logs_never_passes_the_new_records_of_the_target() {
-    let model = Model { target: "....xyz".chars().collect(), copied_beyond: 4, ..Model::of("", "", "..cd") };
+    let model = Model {
+        target: "....xyz".chars().collect(),
+        copied_beyond: 4,
+        is_compacted: true,
+        ..Model::of("", "", "..cd")
+    };
     assert_eq!(model.examine(CopiedPartition { opened_at: Some(4), ..after_failover() }), damaged(4, 4));
 }
 

@@ -19,6 +19,7 @@ use strait_wire::batch::Record;
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_from};
+use super::settle::compacted_topics;
 use super::steps::Steps;
 
 /// The partitions of a flow's source, and their copies.
@@ -208,6 +209,18 @@ impl Logs for PartitionLogs<'_> {
             }
             let stored = Vec::from_iter(self.position.map(|position| (self.place.clone(), position.clone())));
             Ok(self.all.leg.copied_beyond(&stored).await?.into_values().sum())
+        })
+    }
+
+    fn may_be_compacted(&self) -> Answer<'_, bool, NotDone> {
+        Box::pin(async move {
+            let is_plain = async |leg: &Leg, (topic, _): &Place| {
+                compacted_topics(leg, [topic.clone()].into())
+                    .await
+                    .is_ok_and(|compacted| compacted.is_empty())
+            };
+            Ok(!(is_plain(self.all.leg, self.place).await
+                && is_plain(&self.all.back_leg, &self.remote).await))
         })
     }
 }
