@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::health::has_ring;
 use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names};
 use crate::history::{Group, Site, Topic};
 
@@ -83,6 +84,15 @@ pub(crate) fn check_start_of_read(
                     if facts.notes.iter().any(|gap| {
                         gap.starts_with(&format!("group {group} committed at {committed_site} after"))
                     }) =>
+                {
+                    return None;
+                }
+                // The manual says that no offset can be translated in a ring.
+                (false, false)
+                    if has_ring(facts)
+                        && facts.notes.iter().any(|gap| {
+                            gap.starts_with(&format!("group {group} was not moved to {site}"))
+                        }) =>
                 {
                     return None;
                 }

@@ -717,3 +717,23 @@ fn only_a_flow_that_has_given_up_equal_offsets_may_lead_to_a_reused_one() {
         assert_eq!(offsets::check(&facts).is_empty(), is_excused, "{given_up}");
     }
 }
+
+#[test]
+fn only_a_ring_excuses_a_group_that_a_report_names_as_not_moved() {
+    for (is_ring, named, is_excused) in
+        [(true, "billing", true), (true, "search", false), (false, "billing", false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        let closing = Flow {
+            naming: Naming::Identity,
+            ..Flow::with_defaults(Pair { source: Site::North, target: East })
+        };
+        facts.setup.flows.extend(is_ring.then_some(closing));
+        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        move_clients(&mut facts, Topic::Orders);
+        facts.notes.insert(format!("group {named} was not moved to west: its offsets cannot be translated"));
+        let failure = check_start_of_read(&facts, Group::Billing, Topic::Orders, false);
+        assert_eq!(failure.is_none(), is_excused, "{is_ring}, {named}");
+    }
+}
