@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
-use crate::history::{Flow, Naming, Site, Topic};
+use crate::history::{Flow, Naming, Pair, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
 const MOST_COPIES: usize = 12;
@@ -190,6 +190,17 @@ fn is_repeat_announced(facts: &Facts, log: &LogId, origin: &LogId) -> bool {
     has_restarted || is_reported || log != origin && facts.may_repeat_at.iter().any(feeds_log)
 }
 
+/// A flow from a rebuilt cluster begins again, and cannot recognize the copies that its target has deleted. That target passes them on to `site`.
+fn has_expired_on_the_way(facts: &Facts, written: &Written, site: Site) -> bool {
+    let pairs = || facts.setup.flows.iter().map(|flow| flow.pair);
+    pairs().any(|first| {
+        facts.rebuilt.contains(&first.source)
+            && written.deleted_at.contains(&first.target)
+            && site != first.source
+            && pairs().any(|next| next == Pair { source: first.target, target: site })
+    })
+}
+
 pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
     let mut seen = BTreeSet::new();
     let repeats = facts.logs.get(id)?.records().filter(|record| !seen.insert(*record));
@@ -198,6 +209,7 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> 
             let written = &facts.records[*record];
             let is_excused = written.may_repeat
                 || may_have_copies(facts, id)
+                || has_expired_on_the_way(facts, written, id.site)
                 || named.contains(record) && id.site != written.log.site;
             !is_excused && !is_repeat_announced(facts, id, &written.log)
         })

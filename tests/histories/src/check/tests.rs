@@ -737,3 +737,16 @@ fn only_a_ring_excuses_a_group_that_a_report_names_as_not_moved() {
         assert_eq!(failure.is_none(), is_excused, "{is_ring}, {named}");
     }
 }
+
+#[test]
+fn a_chain_may_repeat_only_the_copies_that_expired_before_its_source_was_rebuilt() {
+    for (is_rebuilt, has_expired) in [(true, true), (true, false), (false, true)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.flows.push(Flow::with_defaults(Pair { source: West, target: Site::North }));
+        set_log(&mut facts, Site::North, 0, &[0, 0, 1, 2]);
+        facts.rebuilt.extend(is_rebuilt.then_some(East));
+        facts.records[0].deleted_at.extend(has_expired.then_some(West));
+        let failure = records::doubled(&facts, &log_id(Site::North, Topic::Orders), &[].into());
+        assert_eq!(failure.is_none(), is_rebuilt && has_expired, "{is_rebuilt}, {has_expired}");
+    }
+}
