@@ -291,6 +291,17 @@ impl Remedies {
         run_move(stage, applications, asked).await.map(|()| true)
     }
 
+    /// A recopy replaces the remote topic, so the flows that pass it on can stop once more.
+    fn allow_again_behind(&mut self, stage: &Stage, flow: Pair, remote_topic: &str) {
+        let flows = Vec::from_iter(stage.facts().setup.flows.iter().map(|next| next.pair));
+        for next in flows.into_iter().filter(|next| next.source == flow.target && next.target != flow.source)
+        {
+            if self.attempt(format!("again {next} {remote_topic}")) == Some(false) {
+                self.attempts.remove(&format!("{next} {remote_topic} diverged"));
+            }
+        }
+    }
+
     /// Accepts the loss at which a partition has stopped, or copies its topic again.
     async fn restart_partition(&mut self, stage: &mut Stage) -> Result<bool> {
         let mut partitions = stage.facts().status.partitions.clone();
@@ -328,7 +339,10 @@ impl Remedies {
                     let reset = advises_reset.then_some(TopicCommand::ResetToEarliest);
                     for command in [TopicCommand::Recopy].into_iter().chain(reset) {
                         stage.tell(Command::Topic { flow, topic, command });
-                        let Err(problem) = change_topic(stage, flow, topic, command).await.0 else { break };
+                        let Err(problem) = change_topic(stage, flow, topic, command).await.0 else {
+                            self.allow_again_behind(stage, flow, &partition.remote_topic);
+                            break;
+                        };
                         if let Some(&[way_back]) = quoted_command(&problem, "strait flow delete ").as_deref()
                             && stage.facts().topics[&topic].producers_at == flow.source
                             && self.attempt(format!("delete {way_back}")) == Some(false)
