@@ -9,8 +9,10 @@ use strait_failover::operation::{Direction, Side};
 use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
+use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_flow::configuration::Start;
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::partition_reader::ReadAhead;
 use strait_replicator_flow::state_topic::Isolation;
@@ -251,6 +253,7 @@ impl Steps {
         let source_cluster_id = leg.source_id().await?;
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
         let returned = self.leg(Direction::Back).await?.stored().await?;
+        let is_two_way = self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay;
         let at_target =
             leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
         let (mut positions, mut written) = (Vec::new(), Vec::new());
@@ -268,20 +271,22 @@ impl Steps {
                 continue;
             };
 
-            // Applications have deleted the remote topic, so the flow begins this partition as a new one.
-            if at_target
-                .topics
-                .get(&leg.remote_topic(&place.0))
-                .is_none_or(|topic| !topic.partitions.contains_key(&place.1))
-            {
+            let remote = (leg.remote_topic(&place.0), place.1);
+            let is_deleted =
+                at_target.topics.get(&remote.0).is_none_or(|topic| !topic.partitions.contains_key(&remote.1));
+            // A flow from a third cluster may have brought the lost records again, and a new partition recognizes their copies.
+            let is_refilled_by_others = damage.lost_from == 0
+                && is_two_way
+                && !returned.contains_key(&remote)
+                && matches!(leg.flow.start_of(&place.0), Start::Earliest);
+            // The flow then begins this partition as a new one.
+            if is_deleted || is_refilled_by_others {
                 let (flow, source_cluster_id) = (self.id.clone(), source_cluster_id.clone());
                 removed.push(Key::Position { flow, source_cluster_id, topic: place.0, partition: place.1 });
                 continue;
             }
             // With equal offsets nothing is replayed, and the two logs agree as far as the refill has got.
-            let refilled = returned
-                .get(&(leg.remote_topic(&place.0), place.1))
-                .filter(|_| leg.flow.keeps_offsets(&place.0));
+            let refilled = returned.get(&remote).filter(|_| leg.flow.keeps_offsets(&place.0));
             let position = match refilled {
                 Some(refilled) => StoredPosition {
                     sequences: equal_offsets(),
