@@ -81,13 +81,15 @@ pub enum UnknownSide {
 }
 
 /// What is known about a pair beside its record.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Remains {
     /// When the newest operation of the flow began that the target still has.
     pub stored_start_ms: Option<i64>,
     pub is_two_way: bool,
     pub is_flow_held: bool,
+    /// The topics that the flow leaves out, because single ones have moved.
+    pub excluded: Option<TopicSet>,
     /// The record's operation has stored one there, which a failback does just before it opens the source.
     pub has_switch_point_at_source: bool,
 }
@@ -321,7 +323,7 @@ impl ActiveRecord {
         operation.pass_lost_steps(now_ms)
     }
 
-    /// The planned move of a whole flow that this record describes, if the target has lost it before it had ended. Nothing else would open a
+    /// The planned move that this record describes, if the target has lost it before it had ended. Nothing else would open a
     /// side again, or let the flow copy after a failback. It is aborted unless it may have opened its destination.
     pub fn lost_move(&self, pair: Remains, now_ms: i64) -> Option<Operation> {
         let options = Options { deny_writes: self.denies_writes, ..Options::default() };
@@ -336,6 +338,17 @@ impl ActiveRecord {
         } else {
             (lost.flow_ran, lost.reverse_ran) = (false, true);
             let may_have_opened = self.term_begun_by == lost.id || pair.has_switch_point_at_source;
+            let at_target = self.at_target();
+            let returned = pair.excluded.map(|excluded| excluded.without(&at_target));
+            let returned =
+                returned.filter(|topics| *topics != TopicSet::NONE && self.term_begun_by == lost.id);
+            if let Some(returned) = returned {
+                lost.set_returning(&returned, &at_target);
+                // The record does not say whether the groups of single topics have moved, and their old offsets may be outdated.
+                lost.add_lost_step(Step::SyncGroupsBack, true, now_ms);
+                lost.pass_lost_steps(now_ms);
+                return Some(lost);
+            }
             if may_have_opened && pair.is_flow_held && !self.is_split() {
                 if self.groups == Side::Source {
                     // The offsets that the target has now may be those of any earlier time.
@@ -666,9 +679,31 @@ mod tests {
         for (step, groups) in [(Step::DrainBack, Side::Target), (Step::CompareBack, Side::Source)] {
             let record =
                 ActiveRecord::of(&advanced(begun(OperationKind::Failback, 5), Some(step)), ENDS, None);
-            let lost = record.lost_move(pair, 9).expect("a lost failback");
+            let lost = record.lost_move(pair.clone(), 9).expect("a lost failback");
             assert_eq!((lost.next(), lost.groups_side()), (Next::Do(Step::OpenSource), groups), "{step:?}");
             assert!(lost.has_lost_result(Step::SettleUnsent));
+        }
+    }
+
+    #[test]
+    fn a_lost_failback_of_single_topics_is_continued_while_the_flow_leaves_them_out() {
+        let names = |topics: &[&str]| BTreeSet::from_iter(topics.iter().map(ToString::to_string));
+        let plain = begun(OperationKind::Failback, 5);
+        for failback in [
+            Operation { topics: names(&["a"]), already_moved: names(&["b"]), ..plain.clone() },
+            Operation { topics: names(&["a"]), already_returned: Some(names(&["b"])), ..plain.clone() },
+            Operation { already_returned: Some(names(&["b"])), ..plain },
+        ] {
+            let record = ActiveRecord::of(&advanced(failback.clone(), Some(Step::CompareBack)), ENDS, None);
+            let lost =
+                |excluded| record.lost_move(Remains { excluded: Some(excluded), ..Remains::default() }, 9);
+            let continued = lost(failback.all_at_target()).expect("a lost failback");
+            assert_eq!(continued.next(), Next::Do(Step::OpenSource));
+            assert_eq!(
+                (continued.moving(), continued.others_at_target()),
+                (failback.moving(), failback.others_at_target())
+            );
+            assert!(lost(failback.others_at_target()).is_none());
         }
     }
 }

@@ -225,6 +225,18 @@ impl Operation {
         self.others_at_target().with(&self.moving())
     }
 
+    /// Makes a failback move the `returning` topics, while the `staying` ones remain at the target.
+    pub(crate) fn set_returning(&mut self, returning: &TopicSet, staying: &TopicSet) {
+        let at_target = staying.with(returning);
+        if !returning.is_open_ended() {
+            self.topics.clone_from(returning.names());
+        }
+        match at_target.is_open_ended() {
+            true => self.already_returned = Some(at_target.names().clone()),
+            false => self.already_moved.clone_from(staying.names()),
+        }
+    }
+
     /// Where the producers and the consumers of a topic are to work now.
     pub fn sides_of(&self, topic: &str) -> (Option<Side>, Side) {
         if self.moving().contains(topic) {

@@ -137,7 +137,8 @@ impl FailoverOperations {
             pair.stored_start_ms = stored.map(|stored| stored.started_at_ms);
             pair.is_two_way =
                 self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
-            pair.is_flow_held = control.role(&id).is_held;
+            let role = control.role(&id);
+            (pair.is_flow_held, pair.excluded) = (role.is_held, role.split());
             pair.has_switch_point_at_source = self
                 .context
                 .intact_switch_point(&flow.reversed().id())
