@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use strait_client::{ClientError, ConnectionError, IsolationLevel};
 use strait_failover::damage_search::Passage;
-use strait_failover::operation::{Direction, OperationKind, Side};
+use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_flow::configuration::Flow;
@@ -64,7 +64,12 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     if !repair.as_ref().is_some_and(|repair| repair.is_rebuilt) {
-        unsent.extend(waiting::of_other_topics(steps, leg).await?);
+        let mut others = waiting::of_other_topics(steps, leg).await?;
+        let uncounted = of_earlier_failovers(steps, leg, &producers).await?;
+        others.retain(|one| {
+            uncounted.iter().all(|other| (&other.topic, other.partition) != (&one.topic, one.partition))
+        });
+        unsent.extend(others.into_iter().chain(uncounted));
     }
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
@@ -103,6 +108,39 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
+}
+
+/// Counts the records of other topics that have failed over along this way back, if no reverse has followed.
+async fn of_earlier_failovers(
+    steps: &Steps,
+    leg: &Leg,
+    producers: &Arc<BTreeSet<i64>>,
+) -> Result<Vec<UnsentPartition>, NotDone> {
+    let (context, id) = (&steps.context, &steps.id);
+    if steps.asked.kind != OperationKind::Reverse
+        || !context.control.is_derived(id)
+        || steps.gets_anonymous_copies(leg)
+    {
+        return Ok(Vec::new());
+    }
+    let opposite_id = leg.flow.reversed().id();
+    let done = |flow| context.reported_operations(flow).filter(|one| one.state == OperationState::Done);
+    if done(id).take_while(|one| one.kind == OperationKind::Failover).count() < 2 {
+        return Ok(Vec::new());
+    }
+    let opposite = steps.leg(Direction::Back).await?;
+    let moved = done(&opposite_id).flat_map(|one| one.topics).map(|topic| opposite.remote_topic(&topic));
+    let topics = BTreeSet::from_iter(moved.filter(|topic| !leg.selection().moves(topic)));
+    if topics.is_empty() {
+        return Ok(Vec::new());
+    }
+    let others = &leg.of_other_topics(context, topics)?;
+    let positions = &others.stored_as(|position| position.source_offset).await?;
+    let counted = read_each(others.ends_to_copy().await?.into_keys(), |place| async move {
+        let reader = others.copied_reader(&place).committed().without(producers.clone());
+        count_partition(&reader, positions.get(&place).copied().unwrap_or(0)).await
+    });
+    Ok(counted.await?.into_iter().flatten().collect())
 }
 
 /// Names the partitions in which records of third clusters follow these offsets. They wait for the flow, and for no decision.

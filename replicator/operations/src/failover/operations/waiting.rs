@@ -18,8 +18,6 @@ use super::steps::Steps;
 use super::findings;
 use crate::failover::FailoverContext;
 
-use crate::failover::way_back::narrowed;
-
 /// The records that wait for a decision, by their names at the target.
 #[derive(Default)]
 pub(super) struct Waiting {
@@ -77,12 +75,7 @@ pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<Unse
         return Ok(unsent);
     }
     let topics = BTreeSet::from_iter(unsent.iter().map(|one| one.topic.clone()));
-    let others = Leg::new(
-        &steps.context,
-        narrowed(leg.flow.clone(), &TopicSet::only(topics)),
-        leg.source.clone(),
-        leg.target.clone(),
-    )?;
+    let others = leg.of_other_topics(&steps.context, topics)?;
     let (ends, positions) = (others.ends_to_copy().await?, others.stored().await?);
     unsent.retain(|one| {
         let place = (one.topic.clone(), one.partition);
