@@ -65,6 +65,7 @@ fn attention(facts: &Facts) -> Option<String> {
             };
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)
+                || check.found.contains("finds none of its topics") && has_only_second_paths(facts, pair)
                 || check.check == "other_writers" && facts.late_writes_at.contains(&pair.target)
         };
         let failed = readiness
@@ -73,6 +74,12 @@ fn attention(facts: &Facts) -> Option<String> {
             .find(|check| check.level == "failure" && !is_of_past(check) && !is_true(check))?;
         Some(format!("{pair} is {state} and fails the check {}: {}", failed.check, failed.found))
     })
+}
+
+/// Whether the operator has taken every topic out of this flow, as the refusals of second paths advised.
+pub(super) fn has_only_second_paths(facts: &Facts, flow: Pair) -> bool {
+    let mut at_source = facts.logs.keys().filter(|log| log.site == flow.source).peekable();
+    at_source.peek().is_some() && at_source.all(|log| facts.refused_paths.contains(&(flow, log.name.clone())))
 }
 
 /// Whether a group has an offset at the flow's source and none at its target, and the offset map has a reason not to reach that offset.

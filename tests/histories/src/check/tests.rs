@@ -750,3 +750,14 @@ fn a_chain_may_repeat_only_the_copies_that_expired_before_its_source_was_rebuilt
         assert_eq!(failure.is_none(), is_rebuilt && has_expired, "{is_rebuilt}, {has_expired}");
     }
 }
+
+#[test]
+fn a_flow_is_rightly_empty_only_if_each_of_its_topics_was_a_second_path() {
+    for (flow, name, is_empty) in
+        [(FLOW, "orders", true), (FLOW, "events", false), (FLOW.reversed(), "orders", false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        facts.refused_paths.insert((flow, name.to_owned()));
+        assert_eq!(super::health::has_only_second_paths(&facts, FLOW), is_empty, "{flow}, {name}");
+    }
+}
