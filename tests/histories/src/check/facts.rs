@@ -570,9 +570,24 @@ impl Facts {
         }
     }
 
+    /// A cluster that has lost its data can give a new producer the id of one that is still running. It then takes a batch for a retry of the
+    /// other producer, and acknowledges it with the offset of a record that it still has.
+    fn is_taken_for_retry(&self, id: RecordId, offset: i64) -> bool {
+        let record = &self.records[id];
+        self.has(Circumstance::Damage)
+            && self.records.iter().any(|other| {
+                other.offset == Some(offset)
+                    && other.stay != record.stay
+                    && !other.may_vanish
+                    && other.log == record.log
+            })
+    }
+
     /// Notes what the producer was told about a record, and about its transaction if it has one.
     pub(crate) fn decide(&mut self, id: RecordId, offset: i64, fate: Fate) {
+        let is_swallowed = self.is_taken_for_retry(id, offset);
         let record = &mut self.records[id];
+        record.is_optional |= is_swallowed;
         // A request that was retried across damage gets its offset in the new log.
         if record.offset.is_none_or(|earlier| earlier != offset)
             && record.may_vanish

@@ -761,3 +761,14 @@ fn a_flow_is_rightly_empty_only_if_each_of_its_topics_was_a_second_path() {
         assert_eq!(super::health::has_only_second_paths(&facts, FLOW), is_empty, "{flow}, {name}");
     }
 }
+
+#[test]
+fn only_a_damaged_cluster_may_acknowledge_a_record_with_the_offset_of_another() {
+    for (is_damaged, offset, is_excused) in [(true, 2, true), (true, 3, false), (false, 2, false)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.circumstances.extend(is_damaged.then_some(Circumstance::Damage));
+        facts.records.push(Written::new(Topic::Orders, log_id(East, Topic::Orders), 1, Duration::ZERO));
+        facts.decide(3, offset, Fate::Acknowledged);
+        assert_eq!(facts.records[3].is_optional, is_excused, "{is_damaged}, {offset}");
+    }
+}
