@@ -30,6 +30,8 @@ pub struct CopiedPartition {
     pub map_begin: Option<i64>,
     /// Where the target ended when it was opened for writes.
     pub opened_at: Option<i64>,
+    /// The target had lost its copies from this offset on by then.
+    pub copies_lost_from: Option<i64>,
     pub keeps_offsets: bool,
     pub copies_uncommitted: bool,
     /// The flow writes without a producer id, so its copies look like the records of applications.
@@ -253,7 +255,10 @@ impl<'a, E> Search<'a, E> {
             Witness::Passed => return Ok(Expected::NoRecord),
             Witness::OppositeMap => (View::as_copied(Target), self.original_of(offset).await?),
         };
-        let Some(at) = at else { return Ok(Expected::Unknown) };
+        let is_lost = |at: &i64| {
+            witness == Witness::Copy(*at) && self.partition.copies_lost_from.is_some_and(|from| *at >= from)
+        };
+        let Some(at) = at.filter(|at| !is_lost(at)) else { return Ok(Expected::Unknown) };
         // The target may have lost records too.
         let start = self.start(Target).await?;
         let CopiedPartition { keeps_offsets, got_anonymous_copies, .. } = self.partition;

@@ -191,6 +191,11 @@ fn a_count_in_compacted_logs_never_passes_the_new_records_of_the_target() {
 fn a_source_is_not_blamed_for_what_the_target_has_lost() {
     let model = Model { target: "abefg".chars().collect(), ..Model::of("abcd", "", "abcdefg") };
     assert_eq!(model.examine(after_failover()), Finding::LostAtTarget);
+    let model = Model { target: "abxy".chars().collect(), ..Model::of("abcd", "", "abcd") };
+    assert_eq!(
+        model.examine(CopiedPartition { copies_lost_from: Some(2), ..after_failover() }),
+        Finding::Intact
+    );
 }
 
 #[test]

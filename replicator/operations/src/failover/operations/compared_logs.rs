@@ -121,7 +121,9 @@ impl<'a> ComparedLogs<'a> {
         let (flow, mut facts) = (&self.leg.flow, CopiedPartition::default());
         facts.left_out = self.ledger.get(place).cloned().unwrap_or_default();
         facts.map_begin = self.map_begins.get(place).copied();
-        facts.opened_at = self.switch_point.end_of(&self.leg.remote_topic(&place.0), place.1);
+        let remote = (self.leg.remote_topic(&place.0), place.1);
+        facts.opened_at = self.switch_point.end_of(&remote.0, remote.1);
+        facts.copies_lost_from = self.switch_point.short_end(&remote);
         facts.keeps_offsets = flow.keeps_offsets(&place.0);
         facts.copies_uncommitted = IsolationLevel::from(flow.isolation) == IsolationLevel::ReadUncommitted;
         facts.has_anonymous_copies = !flow.has_producer_id();
