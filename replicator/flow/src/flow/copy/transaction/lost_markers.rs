@@ -15,6 +15,9 @@ use super::coordinator::{Coordinator, TransactionError};
 /// A partition without a leader must not hold up the flow for longer, at its start or after a leader change.
 const PATIENCE: Duration = Duration::from_secs(2);
 
+/// A coordinator that has lost more epochs than this is not brought up to date.
+const MOST_LOST_EPOCHS: usize = 1_000;
+
 type Place = (String, i32);
 
 /// The remote partitions to check, each with the offset at which its committed copies end.
@@ -25,6 +28,8 @@ pub(in crate::flow) type CopiedUntil = BTreeMap<Place, i64>;
 pub(in crate::flow) struct OpenTransactions {
     /// Each with its producer id, and with the result that agrees with the flow's position.
     transactions: Vec<(Place, i64, TransactionResult)>,
+    /// The highest epoch that these partitions have seen of each producer id. They refuse a marker with a lower one.
+    epochs: BTreeMap<i64, i32>,
 }
 
 impl OpenTransactions {
@@ -53,6 +58,12 @@ impl OpenTransactions {
         coordinator: &Coordinator,
         mut identity: Identity,
     ) -> Result<Identity, TransactionError> {
+        for _ in 0..MOST_LOST_EPOCHS {
+            if self.epochs.get(&identity.producer_id) <= Some(&i32::from(identity.producer_epoch)) {
+                break;
+            }
+            identity = coordinator.initialize().await?;
+        }
         for result in [TransactionResult::Commit, TransactionResult::Abort] {
             let own = self.transactions.iter().filter(|one| (one.1, one.2) == (identity.producer_id, result));
             let places = Vec::from_iter(own.map(|(place, ..)| place.clone()));
@@ -110,6 +121,10 @@ impl OpenTransactions {
                 unknown.push(place);
                 continue;
             };
+            for one in producers.iter().filter(|one| one.transaction_start_offset.is_some()) {
+                let highest = self.epochs.entry(one.producer_id).or_default();
+                *highest = one.producer_epoch.max(*highest);
+            }
             self.transactions.extend(producers.iter().filter_map(|one| {
                 let is_passed = one.transaction_start_offset? < until;
                 let result = if is_passed { TransactionResult::Commit } else { TransactionResult::Abort };
