@@ -95,14 +95,28 @@ impl Control {
         Some(records.entry(pair).or_insert(newest).clone())
     }
 
-    /// Fails while a move needs the flow. Nobody would continue that move, so both sides could stay closed.
+    /// Fails while a move needs the flow. Nobody would continue that move, so both sides could stay closed, or the opposite
+    /// flow could stay held.
     pub(super) fn check_not_moving(&self, flow: &Flow) -> Result<(), ControlError> {
         let stored = [flow.id(), flow.reversed().id()].into_iter().filter_map(|id| self.operation(&id));
         let newest = stored.max_by_key(|operation| operation.started_at_ms);
-        let Some(operation) = newest.filter(|one| !one.state.has_ended() && self.flow(&one.flow).is_some())
-        else {
-            return Ok(());
-        };
+        let Some(operation) = newest.filter(|one| self.flow(&one.flow).is_some()) else { return Ok(()) };
+        if operation.state.has_ended() {
+            let (id, opposite) = (flow.id(), flow.reversed().id());
+            let holds_opposite = operation.flow == id
+                && self.role(&id).has_unsent
+                && self.flow(&opposite).is_some()
+                && self.role(&opposite).is_held
+                && !self.is_derived(&opposite);
+            return match holds_opposite {
+                false => Ok(()),
+                true => Err(ControlError::Conflict(format!(
+                    "flow {id} cannot be deleted yet, because {opposite} copies again only after `strait failover reverse {id}`. If {} will \
+                     not return, delete {opposite} first",
+                    flow.source
+                ))),
+            };
+        }
         Err(ControlError::Conflict(format!(
             "flow {} cannot be deleted during a {}; wait for its end, or run `strait failover abort {}`",
             flow.id(),
