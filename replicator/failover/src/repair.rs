@@ -117,6 +117,8 @@ pub struct Survey {
     pub end: Option<i64>,
     /// The remote topic was deleted and created again.
     pub is_copy_recreated: bool,
+    /// Nobody has seen this topic being deleted, and the source has lost another one in the same way.
+    pub may_be_wiped: bool,
 }
 
 /// What a partition needs.
@@ -138,6 +140,8 @@ impl Survey {
             (true, _) if self.is_copy_recreated => Need::Nothing,
             (true, Some(end)) => Need::Comparison { end },
             (true, None) | (false, Some(0)) => Need::Everything,
+            // The topics that applications have created on a wiped cluster look like kept ones.
+            (false, None) if self.may_be_wiped => Need::Everything,
             // On a cluster that has kept other topics, this one was deleted on purpose.
             (false, _) => Need::Nothing,
         }
@@ -351,7 +355,9 @@ mod tests {
             (false, Some(5), false, Need::Nothing),
             (false, None, false, Need::Nothing),
         ] {
-            let survey = Survey { is_same_topic, end, is_copy_recreated };
+            let survey = Survey { is_same_topic, end, is_copy_recreated, may_be_wiped: false };
+            let after_wipe = if (is_same_topic, end) == (false, None) { Need::Everything } else { need };
+            assert_eq!(Survey { may_be_wiped: true, ..survey }.need(false), after_wipe, "{survey:?}");
             assert_eq!((survey.need(false), survey.need(true)), (need, Need::Everything), "{survey:?}");
         }
     }

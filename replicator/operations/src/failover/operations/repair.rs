@@ -3,6 +3,8 @@
 //! The damage is found before anything is copied back, and is stored until the flow runs again. The reverse flow refills the
 //! source from the target. The flow then continues at the first offset that the source had lost.
 
+use std::collections::BTreeSet;
+
 use strait_client::IsolationLevel;
 use strait_failover::damage_search::Finding;
 use strait_failover::operation::{Direction, Side};
@@ -10,7 +12,7 @@ use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Start;
 use strait_replicator_flow::flow::Leftovers;
@@ -148,6 +150,22 @@ impl Steps {
             && self.switch_point()?.is_unplanned
             && leg.is_source_emptied().await?;
         let is_rebuilt = source.is_rebuilt();
+        let vanished = &{
+            let (source_id, state) = (leg.source_id().await?, leg.target_state().await?);
+            let losses = state
+                .iter()
+                .filter(|(key, _)| key.flow() == self.id)
+                .filter_map(|record| StoredLoss::of(record, &source_id));
+            let replaced = losses
+                .filter(|loss| loss.reason == StateName::Recreated.as_str())
+                .map(|loss| loss.name.topic);
+            let gone = newest_positions(&state, &self.id)
+                .filter(|(place, at)| !is_intact(place, at))
+                .map(|((topic, _), _)| topic);
+            BTreeSet::from_iter(replaced.chain(gone).filter(|topic| {
+                leg.selection().is_of_applications(topic) && !leftovers.contains(&leg.remote_topic(topic))
+            }))
+        };
         let recreated = &self.recreated_topics().await?;
         let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
         for some in positions.chunks(ReadAhead::PARTITIONS) {
@@ -157,6 +175,7 @@ impl Steps {
                 (survey.is_same_topic, survey.end) =
                     (is_intact(&place, &position), ends.get(&place).copied());
                 survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
+                survey.may_be_wiped = vanished.len() > 1 && vanished.contains(&place.0);
                 let finding = logs
                     .examine(&place, &position, survey.need(is_rebuilt), beyond.get(&place).copied())
                     .await?;
