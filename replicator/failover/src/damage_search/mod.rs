@@ -216,9 +216,28 @@ impl<'a, E> Search<'a, E> {
             return Ok(None);
         }
         let all = View { has_uncommitted: true, ..View::originals(Source) };
-        let Some(record) = self.first(all, offsets).await? else { return Ok(None) };
+        let Some(record) = self.first(all, offsets.clone()).await? else {
+            return self.replaced_by_marker(offsets).await;
+        };
         let probe = Probe::of(&Found::Record(record.clone()), &self.expected(record.offset).await?, None);
         Ok((probe == Probe::Same).then_some(record.offset))
+    }
+
+    /// With equal offsets, the first copy among these offsets if the source has only markers from there on. A recovery writes them in the
+    /// place of lost records.
+    async fn replaced_by_marker(&self, offsets: Range<i64>) -> Result<Option<i64>, E> {
+        let all = View { has_uncommitted: true, ..View::stored(Source) };
+        if self.first(all, offsets.start..i64::MAX).await?.is_some() {
+            return Ok(None);
+        }
+        let (start, end) = (self.start(Target).await?, self.logs.offset(Target, Bound::HighWatermark).await?);
+        let kept = offsets.start.max(start)..offsets.end.min(end);
+        let Some(copy) = self.first(View::stored(Target), kept).await? else { return Ok(None) };
+        // In a compacted topic, a copy of the next record stands where the source has always had a marker.
+        let next = self.first(View::stored(Target), copy.offset + 1..copy.offset + 2).await?;
+        let is_filler = next.is_some_and(|next| Likeness::Whole(Timestamps::Replaced).matches(&next, &copy));
+        let probe = Probe::of(&Found::Nothing, &self.expected(copy.offset).await?, None);
+        Ok((probe == Probe::Differs && !is_filler).then_some(copy.offset))
     }
 
     /// Reads an offset that was copied. `None` if compaction has removed its record.

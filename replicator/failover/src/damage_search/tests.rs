@@ -177,6 +177,18 @@ fn new_records_do_not_stand_in_for_those_that_a_killed_daemon_has_copied() {
 }
 
 #[test]
+fn with_equal_offsets_a_marker_can_have_replaced_a_record() {
+    for (target, expected) in [("abcd", damaged(2, 2)), ("ab.d", damaged(3, 3)), ("abdd", damaged(3, 3))] {
+        let model = Model { target: target.chars().collect(), ..Model::of("abcd", "", "ab.") };
+        assert_eq!(
+            model.examine(CopiedPartition { keeps_offsets: true, ..after_failover() }),
+            expected,
+            "{target}"
+        );
+    }
+}
+
+#[test]
 fn a_count_in_compacted_logs_never_passes_the_new_records_of_the_target() {
     let model = Model {
         target: "....xyz".chars().collect(),
