@@ -140,6 +140,14 @@ fn skipped(facts: &Facts) -> Option<Failure> {
             topic.is_compacted()
                 && read.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
         };
+        // The group could not read a value that was cleaned where it was written, and has yet to reach the newer one.
+        let awaits_newer = |id: RecordId, ahead: &BTreeSet<RecordId>| {
+            let record = &facts.records[id];
+            let mut ahead = ahead.iter().map(|other| &facts.records[*other]);
+            topic.is_compacted()
+                && facts.logs.get(&record.log).is_some_and(|log| log.records().all(|kept| kept != id))
+                && ahead.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
+        };
         let is_skipped = |id: &RecordId| {
             let record = &facts.records[*id];
             let is_excused = record.is_optional
@@ -161,8 +169,11 @@ fn skipped(facts: &Facts) -> Option<Failure> {
             |(log, behind, ahead)| {
                 // After a reset, the log can have a record twice, and the group still gets the second copy.
                 let ahead = BTreeSet::from_iter(ahead);
-                let skipped =
-                    Vec::from_iter(behind.into_iter().filter(|id| !ahead.contains(id) && is_skipped(id)));
+                let skipped = Vec::from_iter(
+                    behind
+                        .into_iter()
+                        .filter(|id| !ahead.contains(id) && is_skipped(id) && !awaits_newer(*id, &ahead)),
+                );
                 let first = facts.describe(*skipped.first()?);
                 Some(Failure::new(
                     Symptom::GroupSkipped,

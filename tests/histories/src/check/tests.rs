@@ -772,3 +772,17 @@ fn only_a_damaged_cluster_may_acknowledge_a_record_with_the_offset_of_another() 
         assert_eq!(facts.records[3].is_optional, is_excused, "{is_damaged}, {offset}");
     }
 }
+
+#[test]
+fn a_group_may_pass_an_older_value_only_if_the_cleaner_has_removed_its_original() {
+    for (topic, at_east, is_excused) in
+        [(Topic::Prices, &[1, 2][..], true), (Topic::Prices, ALL, false), (Topic::Orders, &[1, 2], false)]
+    {
+        let mut facts = healthy(topic);
+        set_log(&mut facts, East, 3 - at_east.len() as i64, at_east);
+        facts.readers.entry((Group::Billing, topic)).or_default();
+        facts.committed.insert((Group::Billing, log_id(West, topic)), 1);
+        move_clients(&mut facts, topic);
+        assert_eq!(groups::check(&facts).is_empty(), is_excused, "{topic}, {at_east:?}");
+    }
+}
