@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use strait_client::IsolationLevel;
-use strait_failover::operation::Direction;
+use strait_failover::operation::{Direction, Step};
+use strait_failover::repair::Damage;
 use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_replicator_core::copy::StateName;
@@ -102,6 +103,7 @@ async fn choose(
         true => opposite.ends(&opposite.topics().await?, IsolationLevel::ReadCommitted).await?,
         false => Offsets::new(),
     };
+    let emptied = emptied_during_move(steps, starting, home_ends, &remote_ends).await?;
     let is_new_cluster = opposite.stored_topics().await?.is_empty();
     let recreated = recreated_partitions(opposite).await?;
     let mut of_flow = PartitionFacts::default();
@@ -132,6 +134,7 @@ async fn choose(
         facts.copied = copied.get(place).map(|at| Point::new(at.source_offset, at.target_offset));
         facts.returned = valid.map(|at| Point::new(at.target_offset, at.source_offset));
         let damage = starting.refill().and_then(|repair| repair.damage(place));
+        let damage = damage.or(emptied.get(&remote).map(|start| Damage::new(0, *start)));
         facts.lost = damage.map(|damage| Point::new(damage.lost_from, damage.refill_from));
         facts.is_refilling =
             damage.is_none() && starting.repair.as_ref().is_some_and(|repair| repair.damage(place).is_some());
@@ -188,6 +191,23 @@ async fn choose(
         findings.note_gap(format!("flows had written to {} before the refill began, so the records at some offsets may be there twice: {}", leg.flow.target, named(&copied_twice)));
     }
     Ok(chosen)
+}
+
+/// The log start of each remote partition that home needs again, because it has lost all its records together with a running failback.
+async fn emptied_during_move(
+    steps: &Steps,
+    Starting { leg, direction, .. }: &Starting,
+    home_ends: &Offsets,
+    remote_ends: &Offsets,
+) -> Result<Offsets, NotDone> {
+    let operation = steps.context.control.operation(&steps.id);
+    if *direction == Direction::Back || !operation.is_some_and(|one| one.has_lost_result(Step::DrainBack)) {
+        return Ok(Offsets::new());
+    }
+    let is_empty =
+        |(topic, partition): &&Place| home_ends.get(&(leg.remote_topic(topic), *partition)) <= Some(&0);
+    starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(remote_ends.keys().filter(is_empty).cloned()))
+        .await
 }
 
 /// Reports a topic that was created again at either cluster, because the two logs then differ.

@@ -37,7 +37,7 @@ impl Starting {
         let (asked, (leg, opposite)) =
             (&steps.asked, (steps.leg(direction).await?, steps.leg(direction.opposite()).await?));
         let (opened, repair, replaced, was_copying) = match direction {
-            // Only a failback starts this flow. It has just drained the target, which is therefore intact.
+            // Only a failback starts this flow. It has just drained the target, which is therefore intact unless it has lost that step.
             Direction::Forward => {
                 let stored = steps.opposite_switch_point()?.filter(|point| point.operation == asked.id);
                 let mut opened = stored.unwrap_or_default();
