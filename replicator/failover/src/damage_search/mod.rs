@@ -87,16 +87,14 @@ impl<'a, E> Search<'a, E> {
         if lost_from == position.source_offset {
             return if may_have_crashed { self.lost_beyond(position).await } else { Ok(Finding::Intact) };
         }
-        let (found, start) =
-            (self.refill_clues(lost_from).await?.damage(lost_from), self.start(Target).await?);
+        let (mut clues, start) = (self.refill_clues(lost_from).await?, self.start(Target).await?);
         // The target has nothing from before the map if the flow began later in the log, as at `latest`.
-        let has_only_later_records = match self.partition.map_begin.filter(|_| found.is_none()) {
-            Some(begin) => self.first(View::stored(Target), start..begin).await?.is_none(),
-            None => false,
-        };
-        let Some(mut damage) = found.or(has_only_later_records.then(|| Damage::new(lost_from, start))) else {
-            return Ok(Finding::Unmapped { lost_from });
-        };
+        if let Some(begin) = self.partition.map_begin.filter(|_| clues.copied.is_none())
+            && self.first(View::stored(Target), start..begin).await?.is_none()
+        {
+            clues.copied = Some(start);
+        }
+        let Some(mut damage) = clues.damage(lost_from) else { return Ok(Finding::Unmapped { lost_from }) };
         damage.refill_from = damage.refill_from.max(start);
         let is_of_target = self.has_later_copy(lost_from, position.source_offset).await?;
         Ok(if is_of_target { Finding::LostAtTarget } else { Finding::Damaged(damage) })
