@@ -66,9 +66,10 @@ pub(super) async fn account(
                     sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
                 opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
             });
-        let readable_until = match readable.get(&remote) {
-            Some(end) => (opened_at.is_some() || is_unnoted(&place)).then_some(*end),
-            None => (opened.is_unplanned && is_unnoted(&place) && opened.lacks(&remote.0)).then_some(0),
+        // Applications may have created a missing topic again since the failover.
+        let readable_until = match opened.is_unplanned && is_unnoted(&place) && opened.lacks(&remote.0) {
+            true => Some(0),
+            false => readable.get(&remote).copied().filter(|_| opened_at.is_some() || is_unnoted(&place)),
         };
         facts.remote_end =
             [sent.and_then(|at| at.lost_at_target()), opened.short_end(&remote), opened_at, readable_until]
