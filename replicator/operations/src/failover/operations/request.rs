@@ -20,6 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::progress::remote_names;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
+use super::waiting::last_finished;
 use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
@@ -168,6 +169,7 @@ impl FailoverOperations {
         let mut operation = Box::pin(self.prepare(&known, &asked, &copied)).await?;
         if derived.is_some() {
             let control = &self.context.control;
+            operation.flow_ran = self.context.applied_flow(flow).is_some_and(|earlier| !earlier.paused);
             control
                 .change_role(&known.target, &known, |role| {
                     (role.is_held, role.derived) = (true, derived);
@@ -175,7 +177,6 @@ impl FailoverOperations {
                 })
                 .await?;
             control.adopt_derived(&known).await?;
-            operation.flow_ran = false;
         }
         let reverse = self.context.applied_flow(&known.reversed().id());
         if known.operations_need_approval || reverse.is_some_and(|reverse| reverse.operations_need_approval) {
@@ -297,9 +298,17 @@ impl FailoverOperations {
         asked: &Asked,
     ) -> Result<(Flow, Option<DerivedFlow>), OperationError> {
         let (context, role) = (&self.context, self.context.control.role(id));
-        let is_missing = context.applied_flow(id).is_none() || role.derived.is_some() && role.is_held;
         let forward =
             context.control.applied_flows().flows.iter().find(|flow| flow.reversed().id() == id).cloned();
+        // It may still be copying only the topics that had moved before the whole flow failed over.
+        let awaits_reverse = |forward: &Flow| {
+            context.control.role(&forward.id()).is_held
+                && last_finished(context, &forward.id())
+                    .is_some_and(|last| last.kind == OperationKind::Failover)
+        };
+        let is_missing = context.applied_flow(id).is_none()
+            || role.derived.is_some()
+                && (role.is_held || asked.is_emergency() && forward.as_ref().is_some_and(awaits_reverse));
         // A move of single topics may have left the way back narrower than the flow that has run since.
         let is_needed =
             asked.is_emergency() || asked.kind == OperationKind::Failback && role.derived.is_some();
