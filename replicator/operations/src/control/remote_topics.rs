@@ -157,15 +157,7 @@ impl Control {
             |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
         if self.is_derived(&id) {
             let (opposite, home) = (flow.reversed().id(), &flow.target);
-            let has_stopped =
-                status.partitions.iter().any(|one| one.topic == topic && one.state == StateName::Diverged);
-            let otherwise = match has_stopped && flow.keeps_offsets(topic) {
-                true => format!(
-                    ". If that move cannot finish because the topic has stopped, give up equal offsets on the way back: remove \
-                     `offsets` from `topic_settings` if it is set there, and run `strait flow update {id} offsets=translated`"
-                ),
-                false => String::new(),
-            };
+            let otherwise = advice_if_move_is_stuck(flow, status, topic);
             return conflict(&format!(
                 "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
                  unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}"
@@ -425,6 +417,21 @@ async fn span(cluster: &Cluster, topic: &Topic) -> Result<i64, String> {
 async fn is_recreated(target: &Cluster, remote: &str, partitions: usize) -> bool {
     let Ok(Some(topic)) = describe(target, remote).await else { return false };
     topic.partitions.len() >= partitions && offset_sum(target, &topic, ListOffsetsAt::Latest).await == Ok(0)
+}
+
+/// What follows the advice to move before a recopy. A topic that has stopped because of its offsets can hold that move up.
+pub(crate) fn advice_if_move_is_stuck(flow: &Flow, status: &FlowStatus, topic: &str) -> String {
+    let has_stopped =
+        status.partitions.iter().any(|one| one.topic == topic && one.state == StateName::Diverged);
+    if !has_stopped || !flow.keeps_offsets(topic) {
+        return String::new();
+    }
+    let is_in_tables = flow.topic_settings.iter().any(|table| table.offsets.is_some());
+    format!(
+        ". If that move cannot finish because the topic has stopped, give up equal offsets: {}run `strait flow update {} offsets=translated`",
+        if is_in_tables { "remove `offsets` from `topic_settings` and " } else { "" },
+        flow.id()
+    )
 }
 
 #[cfg(test)]

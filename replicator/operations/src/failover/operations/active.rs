@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::request::OperationError;
-use crate::control::{ControlError, Edit};
+use crate::control::{ControlError, Edit, advice_if_move_is_stuck};
 use crate::failover::pair::SWITCH_POINT;
 use crate::failover::way_back::{selection_of, with_moved_topics};
 
@@ -199,9 +199,12 @@ impl FailoverOperations {
         }
         let (moved, home) =
             record.map_or((id.clone(), flow.source.clone()), |record| (record.flow(), record.source));
+        let stopped = self.context.status.flow(&id).zip(topic);
+        let otherwise =
+            stopped.map(|(status, topic)| advice_if_move_is_stuck(flow, &status, topic)).unwrap_or_default();
         Err(ControlError::Conflict(format!(
             "the clients of {moved} are failed over, so the remote topics of {id} may hold records that exist nowhere else; fail back \
-             first with `strait move {moved} --to {home}`"
+             first with `strait move {moved} --to {home}`{otherwise}"
         )))
     }
 
