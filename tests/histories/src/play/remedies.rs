@@ -187,7 +187,8 @@ impl Remedies {
         let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
         let details =
             Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
-        let refusal = Some(self.refusal.clone()).filter(|_| summary.starts_with("failed; drain"));
+        let refusal = Some(self.refusal.clone())
+            .filter(|_| ["failed; drain", "failed; run_reverse"].iter().any(|end| summary.starts_with(end)));
         let mut texts = [&summary].into_iter().chain(&details).chain(&refusal);
         let words =
             texts.clone().find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
