@@ -363,6 +363,11 @@ impl Remedies {
                         }
                     }
                 }
+                // No application reads exported records, so their recopy excuses nothing.
+                (None, "shifted") if name.ends_with(".unsent") => {
+                    stage.tell(format_args!("$ strait repair recopy {flow} {name}"));
+                    drop(stage.post(&format!("flows/{flow}/topics/{name}/recopy"), Value::Null).await);
+                }
                 (_, "shifted") => continue,
                 // No application reads such a topic, for example the heartbeats, so a reset excuses nothing.
                 (None, _) if partition.detail.contains("`--to-earliest` to copy all records") => {
