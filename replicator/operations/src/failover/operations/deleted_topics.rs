@@ -197,6 +197,35 @@ fn note_unreplayed(
     Ok(())
 }
 
+/// The topics that the source has lost around a failover, or got again under a new id, and whose copies are no `leftovers`.
+pub(super) async fn vanished_around_failover(
+    steps: &Steps,
+    leg: &Leg,
+    leftovers: &Leftovers,
+) -> Result<BTreeSet<String>, NotDone> {
+    let point = steps.switch_point()?;
+    let Some(moved_at_ms) = point.at_ms.filter(|_| point.is_unplanned) else { return Ok(BTreeSet::new()) };
+    let copies =
+        leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
+    let (listed, source_id) = (leg.source.metadata().await, leg.source_id().await?);
+    let state = leg.target_state().await?;
+    let recreated = state
+        .iter()
+        .filter(|(key, _)| key.flow() == steps.id)
+        .filter_map(|record| StoredLoss::of(record, &source_id))
+        .filter(|loss| loss.reason == StateName::Recreated.as_str() && loss.at_ms >= moved_at_ms)
+        .map(|loss| loss.name.topic);
+    let gone = newest_positions(&state, &steps.id)
+        .filter(|((topic, _), position)| !has_topic(&listed, topic, position.source_topic_id))
+        .map(|((topic, _), _)| topic);
+    Ok(BTreeSet::from_iter(recreated.chain(gone).filter(|topic| {
+        let remote = leg.remote_topic(topic);
+        leg.selection().is_of_applications(topic)
+            && copies.topics.contains_key(&remote)
+            && !leftovers.contains(&remote)
+    })))
+}
+
 /// Stores the leftovers at a flow's source.
 pub(super) async fn store(steps: &Steps, flow: &Flow, leftovers: &Leftovers) -> Result<(), NotDone> {
     steps

@@ -3,8 +3,6 @@
 //! The damage is found before anything is copied back, and is stored until the flow runs again. The reverse flow refills the
 //! source from the target. The flow then continues at the first offset that the source had lost.
 
-use std::collections::BTreeSet;
-
 use strait_client::IsolationLevel;
 use strait_failover::damage_search::Finding;
 use strait_failover::operation::{Direction, Side};
@@ -12,7 +10,7 @@ use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::copy::{StateName, StoredLoss};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Start;
 use strait_replicator_flow::flow::Leftovers;
@@ -150,22 +148,7 @@ impl Steps {
             && self.switch_point()?.is_unplanned
             && leg.is_source_emptied().await?;
         let is_rebuilt = source.is_rebuilt();
-        let vanished = &{
-            let (source_id, state) = (leg.source_id().await?, leg.target_state().await?);
-            let losses = state
-                .iter()
-                .filter(|(key, _)| key.flow() == self.id)
-                .filter_map(|record| StoredLoss::of(record, &source_id));
-            let replaced = losses
-                .filter(|loss| loss.reason == StateName::Recreated.as_str())
-                .map(|loss| loss.name.topic);
-            let gone = newest_positions(&state, &self.id)
-                .filter(|(place, at)| !is_intact(place, at))
-                .map(|((topic, _), _)| topic);
-            BTreeSet::from_iter(replaced.chain(gone).filter(|topic| {
-                leg.selection().is_of_applications(topic) && !leftovers.contains(&leg.remote_topic(topic))
-            }))
-        };
+        let vanished = &deleted_topics::vanished_around_failover(self, leg, &leftovers).await?;
         let recreated = &self.recreated_topics().await?;
         let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
         for some in positions.chunks(ReadAhead::PARTITIONS) {
