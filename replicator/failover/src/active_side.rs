@@ -339,7 +339,8 @@ impl ActiveRecord {
             (lost.flow_ran, lost.reverse_ran) = (false, true);
             let may_have_opened = self.term_begun_by == lost.id || pair.has_switch_point_at_source;
             let at_target = self.at_target();
-            let returned = pair.excluded.map(|excluded| excluded.without(&at_target));
+            let excluded = pair.excluded.or((pair.is_flow_held && self.is_split()).then_some(TopicSet::ALL));
+            let returned = excluded.map(|excluded| excluded.without(&at_target));
             let returned =
                 returned.filter(|topics| *topics != TopicSet::NONE && self.term_begun_by == lost.id);
             if let Some(returned) = returned {
@@ -692,11 +693,15 @@ mod tests {
         for failback in [
             Operation { topics: names(&["a"]), already_moved: names(&["b"]), ..plain.clone() },
             Operation { topics: names(&["a"]), already_returned: Some(names(&["b"])), ..plain.clone() },
+            Operation { topics: names(&["a"]), already_returned: Some(names(&[])), ..plain.clone() },
             Operation { already_returned: Some(names(&["b"])), ..plain },
         ] {
             let record = ActiveRecord::of(&advanced(failback.clone(), Some(Step::CompareBack)), ENDS, None);
-            let lost =
-                |excluded| record.lost_move(Remains { excluded: Some(excluded), ..Remains::default() }, 9);
+            let lost = |excluded: TopicSet| {
+                let is_flow_held = excluded == TopicSet::ALL;
+                let excluded = Some(excluded).filter(|_| !is_flow_held);
+                record.lost_move(Remains { excluded, is_flow_held, ..Remains::default() }, 9)
+            };
             let continued = lost(failback.all_at_target()).expect("a lost failback");
             assert_eq!(continued.next(), Next::Do(Step::OpenSource));
             assert_eq!(
