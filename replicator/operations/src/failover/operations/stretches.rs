@@ -66,11 +66,14 @@ pub(super) async fn account(
                     sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
                 opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
             });
-        // Applications may have created a missing topic again since the failover.
-        let readable_until = match opened.is_unplanned && is_unnoted(&place) && opened.lacks(&remote.0) {
-            true => Some(0),
-            false => readable.get(&remote).copied().filter(|_| opened_at.is_some() || is_unnoted(&place)),
-        };
+        let readable_end = readable.get(&remote).copied();
+        // Applications may have created a missing topic again since the failover, but so may a replay, which leaves no shorter log.
+        let was_missing = opened.is_unplanned
+            && is_unnoted(&place)
+            && opened.lacks(&remote.0)
+            && readable_end < sent.map(|at| at.target_offset);
+        let readable_until =
+            was_missing.then_some(0).or(readable_end.filter(|_| opened_at.is_some() || is_unnoted(&place)));
         facts.remote_end =
             [sent.and_then(|at| at.lost_at_target()), opened.short_end(&remote), opened_at, readable_until]
                 .into_iter()
