@@ -255,7 +255,14 @@ impl Steps {
         let source_cluster_id = leg.source_id().await?;
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
         let returned = self.leg(Direction::Back).await?.stored().await?;
-        let is_two_way = self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay;
+        let has_third_flow = self
+            .context
+            .control
+            .applied_flows()
+            .flows
+            .iter()
+            .any(|other| other.target == leg.flow.source && other.source != leg.flow.target);
+        let is_hub = has_third_flow && self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay;
         let at_target =
             leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
         let (mut positions, mut written) = (Vec::new(), Vec::new());
@@ -278,7 +285,7 @@ impl Steps {
                 at_target.topics.get(&remote.0).is_none_or(|topic| !topic.partitions.contains_key(&remote.1));
             // A flow from a third cluster may have brought the lost records again, and a new partition recognizes their copies.
             let is_refilled_by_others = damage.lost_from == 0
-                && is_two_way
+                && is_hub
                 && !returned.contains_key(&remote)
                 && matches!(leg.flow.start_of(&place.0), Start::Earliest);
             // The flow then begins this partition as a new one.
