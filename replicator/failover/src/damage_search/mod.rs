@@ -231,6 +231,10 @@ impl<'a, E> Search<'a, E> {
         let (start, end) = (self.start(Target).await?, self.logs.offset(Target, Bound::HighWatermark).await?);
         let kept = offsets.start.max(start)..offsets.end.min(end);
         let Some(copy) = self.first(View::stored(Target), kept).await? else { return Ok(None) };
+        // The target may have unsent records of its own where the source has the markers of a jump.
+        if self.first(View::originals(Target), copy.offset..copy.offset + 1).await?.is_some() {
+            return Ok(None);
+        }
         // In a compacted topic, a copy of the next record stands where the source has always had a marker.
         let next = self.first(View::stored(Target), copy.offset + 1..copy.offset + 2).await?;
         let is_filler = next.is_some_and(|next| Likeness::Whole(Timestamps::Replaced).matches(&next, &copy));
