@@ -289,6 +289,8 @@ pub(crate) struct Facts {
     pub(crate) without_equal_offsets: BTreeSet<Pair>,
     /// For how many seconds each cluster has appended batches and then answered with an error.
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
+    /// The clusters that have lost data.
+    pub(crate) damaged: BTreeSet<Site>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
     /// The clusters that have returned empty, with either id.
@@ -362,6 +364,7 @@ impl Facts {
             status: Status::default(),
             named: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
+            damaged: BTreeSet::new(),
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
             notes: BTreeSet::new(),
@@ -574,9 +577,10 @@ impl Facts {
     /// other producer, and acknowledges it with the offset of a record that it still has.
     fn is_taken_for_retry(&self, id: RecordId, offset: i64) -> bool {
         let record = &self.records[id];
-        self.has(Circumstance::Damage)
+        self.damaged.contains(&record.log.site)
             && self.records.iter().any(|other| {
                 other.offset == Some(offset)
+                    && !other.is_optional
                     && other.stay != record.stay
                     && !other.may_vanish
                     && other.log == record.log

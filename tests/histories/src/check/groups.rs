@@ -127,26 +127,16 @@ fn skipped(facts: &Facts) -> Option<Failure> {
     let mut readers = facts.readers.iter().filter(|(_, reader)| !reader.may_skip);
     readers.find_map(|(&(group, topic), reader)| {
         // In a compacted topic, a newer value that the group has read stands for the older ones.
-        let is_superseded = |id: RecordId| {
+        let is_superseded = |id: RecordId, ahead: &BTreeSet<RecordId>| {
             let record = &facts.records[id];
-            // So does one that Strait has named as lost, if the cleaner has removed the older one where it was written.
-            let is_cleaned = facts.has(Circumstance::Damage)
-                && facts.logs.get(&record.log).is_some_and(|log| log.records().all(|kept| kept != id));
-            let mut read = reader
-                .read
-                .iter()
-                .chain(named.iter().filter(|_| is_cleaned))
-                .map(|other| &facts.records[*other]);
+            // If the cleaner has removed the older one where it was written, so does one that lies ahead, or that Strait has named as lost.
+            let is_cleaned =
+                facts.logs.get(&record.log).is_some_and(|log| log.records().all(|kept| kept != id));
+            let unread = ahead.iter().chain(named.iter().filter(|_| facts.has(Circumstance::Damage)));
+            let mut newer =
+                reader.read.iter().chain(unread.filter(|_| is_cleaned)).map(|other| &facts.records[*other]);
             topic.is_compacted()
-                && read.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
-        };
-        // The group could not read a value that was cleaned where it was written, and has yet to reach the newer one.
-        let awaits_newer = |id: RecordId, ahead: &BTreeSet<RecordId>| {
-            let record = &facts.records[id];
-            let mut ahead = ahead.iter().map(|other| &facts.records[*other]);
-            topic.is_compacted()
-                && facts.logs.get(&record.log).is_some_and(|log| log.records().all(|kept| kept != id))
-                && ahead.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
+                && newer.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
         };
         let is_skipped = |id: &RecordId| {
             let record = &facts.records[*id];
@@ -160,10 +150,7 @@ fn skipped(facts: &Facts) -> Option<Failure> {
                     .zip(record.offset)
                     .is_some_and(|(passed, at)| passed.contains(&at))
                 || !record.not_expected_at.is_empty();
-            record.fate == Fate::Acknowledged
-                && !reader.read.contains(id)
-                && !is_excused
-                && !is_superseded(*id)
+            record.fate == Fate::Acknowledged && !reader.read.contains(id) && !is_excused
         };
         divided(facts, group, topic, facts.topics[&topic].consumers_at).into_iter().find_map(
             |(log, behind, ahead)| {
@@ -172,7 +159,7 @@ fn skipped(facts: &Facts) -> Option<Failure> {
                 let skipped = Vec::from_iter(
                     behind
                         .into_iter()
-                        .filter(|id| !ahead.contains(id) && is_skipped(id) && !awaits_newer(*id, &ahead)),
+                        .filter(|id| !ahead.contains(id) && is_skipped(id) && !is_superseded(*id, &ahead)),
                 );
                 let first = facts.describe(*skipped.first()?);
                 Some(Failure::new(

@@ -195,6 +195,7 @@ fn has_expired_on_the_way(facts: &Facts, written: &Written, site: Site) -> bool 
     let pairs = || facts.setup.flows.iter().map(|flow| flow.pair);
     pairs().any(|first| {
         facts.rebuilt.contains(&first.source)
+            && written.destroyed_at.contains(&first.source)
             && written.deleted_at.contains(&first.target)
             && site != first.source
             && pairs().any(|next| next == Pair { source: first.target, target: site })

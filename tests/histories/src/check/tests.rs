@@ -745,6 +745,7 @@ fn a_chain_may_repeat_only_the_copies_that_expired_before_its_source_was_rebuilt
         facts.setup.flows.push(Flow::with_defaults(Pair { source: West, target: Site::North }));
         set_log(&mut facts, Site::North, 0, &[0, 0, 1, 2]);
         facts.rebuilt.extend(is_rebuilt.then_some(East));
+        facts.records[0].destroyed_at.insert(East);
         facts.records[0].deleted_at.extend(has_expired.then_some(West));
         let failure = records::doubled(&facts, &log_id(Site::North, Topic::Orders), &[].into());
         assert_eq!(failure.is_none(), is_rebuilt && has_expired, "{is_rebuilt}, {has_expired}");
@@ -764,12 +765,12 @@ fn a_flow_is_rightly_empty_only_if_each_of_its_topics_was_a_second_path() {
 
 #[test]
 fn only_a_damaged_cluster_may_acknowledge_a_record_with_the_offset_of_another() {
-    for (is_damaged, offset, is_excused) in [(true, 2, true), (true, 3, false), (false, 2, false)] {
+    for (damaged, offset, is_excused) in [(East, 2, true), (East, 3, false), (West, 2, false)] {
         let mut facts = healthy(Topic::Orders);
-        facts.circumstances.extend(is_damaged.then_some(Circumstance::Damage));
+        facts.damaged.insert(damaged);
         facts.records.push(Written::new(Topic::Orders, log_id(East, Topic::Orders), 1, Duration::ZERO));
         facts.decide(3, offset, Fate::Acknowledged);
-        assert_eq!(facts.records[3].is_optional, is_excused, "{is_damaged}, {offset}");
+        assert_eq!(facts.records[3].is_optional, is_excused, "{damaged}, {offset}");
     }
 }
 

@@ -124,6 +124,7 @@ async fn forget_unstored_moves(stage: &Stage) -> Result<()> {
 
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.circumstances.insert(Circumstance::Damage);
+    facts.damaged.insert(site);
     facts.stay += 1;
     facts.forget_unseen_strays(site, only);
     // A flow that has lost its positions begins at `latest` again.
