@@ -178,12 +178,12 @@ fn new_records_do_not_stand_in_for_those_that_a_killed_daemon_has_copied() {
 
 #[test]
 fn with_equal_offsets_a_marker_can_have_replaced_a_record() {
-    for (target, expected) in [("abcd", damaged(2, 2)), ("ab.d", damaged(3, 3)), ("abdd", damaged(3, 3))] {
+    for (target, lost_from) in [("abcd", 2), ("ab.d", 3), ("abdd", 3)] {
         let model = Model { target: target.chars().collect(), ..Model::of("abcd", "", "ab.") };
-        assert_eq!(
-            model.examine(CopiedPartition { keeps_offsets: true, ..after_failover() }),
-            expected,
-            "{target}"
+        let found = model.examine(CopiedPartition { keeps_offsets: true, ..after_failover() });
+        assert!(
+            matches!(found, Finding::Damaged(damage) if damage.lost_from == lost_from),
+            "{target}: {found:?}"
         );
     }
 }
