@@ -580,7 +580,7 @@ impl Facts {
         self.damaged.contains(&record.log.site)
             && self.records.iter().any(|other| {
                 other.offset == Some(offset)
-                    && !other.is_optional
+                    && !other.deleted_at.contains(&other.log.site)
                     && other.stay != record.stay
                     && !other.may_vanish
                     && other.log == record.log
