@@ -325,6 +325,7 @@ impl Steps {
                 && !resting.must_refill
                 && !(findings.is_some()
                     && resting.is_inverse
+                    && !self.reverse_prepared.initialized()
                     && positions::are_missing_in_reverse(self).await?);
             if is_current && !existing.paused && self.copies_all_but(existing, &staying) {
                 return Ok(());
@@ -334,6 +335,7 @@ impl Steps {
         if let Some(findings) = findings.as_deref_mut() {
             preparation::prepare(self, (Direction::Back, &staying.clone().complement()), resting, findings)
                 .await?;
+            self.reverse_prepared.get_or_init(async || {}).await;
         }
         if !corrections.is_empty() {
             self.edit(&id, Edit::Change(corrections)).await?;

@@ -39,6 +39,8 @@ pub(super) struct Steps {
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     /// Set once a planned move has had the ACLs synced for the last time.
     pub(super) last_acl_sync: OnceCell<()>,
+    /// Set once the reverse flow has got its positions. Those that it still lacks then are no reason to stop it again.
+    pub(super) reverse_prepared: OnceCell<()>,
     /// Since when a jump has had only partitions left that take no markers.
     pub(super) jump_stuck_since: Mutex<Option<Instant>>,
     /// Where an export continues after a failed attempt.
@@ -59,6 +61,7 @@ impl Steps {
             identified: Default::default(),
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
+            reverse_prepared: OnceCell::new(),
             jump_stuck_since: Mutex::default(),
             exported_until: Mutex::default(),
             liveness: OwnerLiveness::default(),
