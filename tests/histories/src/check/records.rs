@@ -300,13 +300,16 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
 /// of the next cluster. If two flows write to a log, one of them can bring such an earlier record after the other has brought a later one.
 fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
     let mut counted = facts.named.iter().filter(|named| named.reason.is_none());
-    let is_unsent = counted
-        .any(|named| facts.ever_at(&named.log, named.first_offset..=named.last_offset).any(|id| id == older));
+    let mut is_unsent = || {
+        counted.any(|named| {
+            facts.ever_at(&named.log, named.first_offset..=named.last_offset).any(|id| id == older)
+        })
+    };
     let (older, newer) = (&facts.records[older], &facts.records[newer]);
     let writes_to_log = |flow: &&Flow| flow.pair.target == log.site && flow.naming == Naming::Identity;
     older.stay < newer.stay
-        && (older.destroyed_at.contains(&older.log.site) || is_unsent)
         && facts.setup.flows.iter().filter(writes_to_log).count() > 1
+        && (older.destroyed_at.contains(&older.log.site) || is_unsent())
 }
 
 fn returned_topic(facts: &Facts) -> Option<Failure> {
