@@ -33,6 +33,8 @@ pub struct Whereabouts {
     pub is_unplanned: bool,
     /// The lowest end at which the remote partition was seen since its last position. It is 0 if the topic was replaced.
     pub remote_end: Option<i64>,
+    /// The copies that were found behind [`Self::room_for_originals`].
+    pub without_originals: Option<Range<i64>>,
 }
 
 /// The offsets of home whose records are not at both clusters.
@@ -61,6 +63,15 @@ impl Whereabouts {
     pub fn remote_loss(&self) -> Option<i64> {
         let common = self.common().filter(|_| self.may_lack_records())?;
         self.remote_end.filter(|end| *end < common.remote)
+    }
+
+    /// The flow to home can have copied records behind its stored position. If home has more offsets there than the remote partition, this
+    /// is that position and the number of copies whose originals can still exist.
+    pub fn room_for_originals(&self) -> Option<(i64, i64)> {
+        let position = self.common().filter(|_| self.may_lack_records() && self.sent.is_none())?;
+        let room = (self.remote_end? - position.remote).max(0);
+        let copies_end = self.log.end.min(self.arrived_at.unwrap_or(i64::MAX));
+        (copies_end - position.home > room).then_some((position.home, room))
     }
 
     /// The rest of a refill that the failover has interrupted. It must not continue, because it would follow newer records.
@@ -94,6 +105,7 @@ impl Whereabouts {
             lost_remotely: truncated
                 .into_iter()
                 .chain(self.interrupted_refill())
+                .chain(self.without_originals.clone())
                 .reduce(|first, next| first.start..next.end),
             unsent_from,
         }
@@ -166,5 +178,22 @@ mod tests {
         ] {
             assert_eq!(Whereabouts { has_anonymous_copies: true, ..facts }.stretches(None).unsent_from, from);
         }
+    }
+
+    #[test]
+    fn copies_behind_the_position_need_room_for_their_originals() {
+        let ahead = || Whereabouts { arrived_at: Some(14), ..never_sent() };
+        for (facts, room) in [
+            (intact(), None),
+            (never_sent(), None),
+            (Whereabouts { remote_end: Some(16), ..ahead() }, None),
+            (Whereabouts { remote_end: Some(15), ..ahead() }, Some((10, 3))),
+            (Whereabouts { remote_end: Some(5), ..ahead() }, Some((10, 0))),
+            (Whereabouts { is_receiving: true, ..ahead() }, None),
+        ] {
+            assert_eq!(facts.room_for_originals(), room, "{facts:?}");
+        }
+        let shorter = Whereabouts { remote_end: Some(11), without_originals: Some(10..14), ..ahead() };
+        assert_eq!(shorter.stretches(Some(9)).lost_remotely, Some(9..14));
     }
 }

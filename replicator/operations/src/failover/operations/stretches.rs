@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use strait_failover::operation::Direction;
 use strait_failover::repair::Repair;
@@ -10,9 +11,11 @@ use strait_failover::reverse_start::Point;
 use strait_failover::stretches::{Stretches, Whereabouts};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
+use strait_replicator_flow::partition_reader::PartitionReader;
+use tokio::sync::OnceCell;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, ends_at, has_topic};
+use super::progress::{Leg, Offsets, Place, ends_at, has_topic, read_from};
 use super::steps::Steps;
 
 /// Divides each partition, and enters the offsets that the target will never get into the ledger and the report.
@@ -42,7 +45,7 @@ pub(super) async fn account(
         true => readable_ends(leg, ends).await?,
         false => Offsets::new(),
     };
-    let (mut found, mut ended_refills) = (BTreeMap::new(), Vec::new());
+    let (mut found, mut ended_refills, returning) = (BTreeMap::new(), Vec::new(), OnceCell::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
         let (sent, received, mut facts) = (sent.get(&place), received.get(&remote), Whereabouts::default());
@@ -79,6 +82,12 @@ pub(super) async fn account(
                 .into_iter()
                 .flatten()
                 .min();
+        if let Some((position, room)) = facts.room_for_originals() {
+            let producers =
+                returning.get_or_try_init(async || leg.returning_producers().await.map(Arc::new)).await?;
+            let copies = leg.source_reader(&place).committed().only(producers.clone());
+            facts.without_originals = offsets_behind(&copies, position, room).await?;
+        }
         let kept_until = match facts.remote_loss() {
             Some(end) => counterpart(steps, &place, &remote, end).await?,
             None => None,
@@ -118,6 +127,24 @@ async fn readable_ends(leg: &Leg, at_source: &Offsets) -> Result<Offsets, NotDon
     let mut topics = Vec::from_iter(at_source.keys().map(|(topic, _)| leg.remote_topic(topic)));
     topics.dedup();
     ends_at(&leg.target, &leg.flow.target, &topics, leg.flow.isolation.into()).await
+}
+
+/// The offsets of the reader's records from `position` on, apart from the first `passed` of them.
+async fn offsets_behind(
+    reader: &PartitionReader,
+    position: i64,
+    passed: i64,
+) -> Result<Option<Range<i64>>, NotDone> {
+    let (mut seen, mut found) = (0, None::<Range<i64>>);
+    read_from(reader, position, |record| {
+        seen += 1;
+        if seen > passed {
+            found.get_or_insert(record.offset..0).end = record.offset + 1;
+        }
+        true
+    })
+    .await?;
+    Ok(found)
 }
 
 /// The source offset for an offset of the target, by the maps of both flows.
