@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::IsolationLevel;
+use strait_client::{IsolationLevel, Metadata};
 use strait_failover::Place;
 use strait_failover::operation::{OperationKind, Side, Unsent};
 use strait_failover::report::Findings;
@@ -201,12 +201,11 @@ fn note_unreplayed(
 pub(super) async fn vanished_around_failover(
     steps: &Steps,
     leg: &Leg,
+    at_target: &Metadata,
     leftovers: &Leftovers,
 ) -> Result<BTreeSet<String>, NotDone> {
     let point = steps.switch_point()?;
     let Some(moved_at_ms) = point.at_ms.filter(|_| point.is_unplanned) else { return Ok(BTreeSet::new()) };
-    let copies =
-        leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
     let (listed, source_id) = (leg.source.metadata().await, leg.source_id().await?);
     let state = leg.target_state().await?;
     let recreated = state
@@ -221,7 +220,7 @@ pub(super) async fn vanished_around_failover(
     Ok(BTreeSet::from_iter(recreated.chain(gone).filter(|topic| {
         let remote = leg.remote_topic(topic);
         leg.selection().is_of_applications(topic)
-            && copies.topics.contains_key(&remote)
+            && at_target.topics.contains_key(&remote)
             && !leftovers.contains(&remote)
     })))
 }

@@ -133,7 +133,13 @@ impl Steps {
     ) -> Result<Comparison, NotDone> {
         let (metadata, copied) = (leg.source.metadata().await, self.copied_by(&leg.flow).await?);
         let mut positions = leg.newest_stored().await?;
-        positions.retain(|(topic, _), _| copied.contains_key(topic));
+        // A remote topic may have been created again with fewer partitions.
+        let at_target =
+            leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
+        positions.retain(|(topic, partition), _| {
+            let copy = copied.get(topic).and_then(|remote| at_target.topics.get(remote));
+            copy.is_some_and(|copy| copy.partitions.contains_key(partition))
+        });
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
             has_topic(&metadata, topic, position.source_topic_id)
         };
@@ -148,7 +154,7 @@ impl Steps {
             && self.switch_point()?.is_unplanned
             && leg.is_source_emptied().await?;
         let is_rebuilt = source.is_rebuilt();
-        let vanished = &deleted_topics::vanished_around_failover(self, leg, &leftovers).await?;
+        let vanished = &deleted_topics::vanished_around_failover(self, leg, &at_target, &leftovers).await?;
         let recreated = &self.recreated_topics().await?;
         let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
         for some in positions.chunks(ReadAhead::PARTITIONS) {
