@@ -560,9 +560,9 @@ impl Planner {
         let unrelated = beside.at_target.difference(&predecessors.producer_ids).copied().collect();
         let source = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition);
         let target = PartitionReader::new(self.context.target.clone(), remote_topic, name.partition);
-        let rules = self.context.flow.record_rules(&name.topic);
-        let source = source.without(beside.at_source.clone()).with_record_rules(rules.clone());
-        let target = target.without_schema_ids(&rules).committed().without(Arc::new(unrelated));
+        let record_rules = self.context.flow.record_rules(&name.topic);
+        let source = source.without(beside.at_source.clone()).with_record_rules(record_rules.clone());
+        let target = target.without_schema_ids(&record_rules).committed().without(Arc::new(unrelated));
         let remote = RemoteLog::read(&target).await?;
         if remote.is_open {
             return Ok((CopyEnd::Hidden { from: remote.end }, Finality::Final));
@@ -638,6 +638,13 @@ impl Planner {
                     let copies = target.only(Arc::new(predecessors.producer_ids.clone()));
                     let end = copy_end::compare_newest(&source, &copies, &remote, rules).await?;
                     is_ahead = !end.is_ok_and(|end| end.surplus == 0 && end.source_offset == source_offset);
+                    if is_ahead && record_rules.filter_hash() != 0 {
+                        // The other flow may have copied records that the source has, and that this flow drops.
+                        let unfiltered = source.without_schema_ids(&record_rules);
+                        let end = copy_end::compare_newest(&unfiltered, &copies, &remote, rules).await?;
+                        is_ahead =
+                            !end.is_ok_and(|end| end.surplus == 0 && end.source_offset >= source_offset);
+                    }
                 }
                 Ok((
                     found(source_offset, said),
