@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use strait_client::IsolationLevel;
+use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::{Direction, Step};
 use strait_failover::repair::Damage;
 use strait_failover::report::Findings;
@@ -315,7 +315,12 @@ async fn ends_of(leg: &Leg) -> Result<Offsets, NotDone> {
 /// Whether a flow has written the first record at these offsets of the source.
 async fn begins_with_copy(leg: &Leg, place: &Place, offsets: Range<i64>) -> Result<bool, NotDone> {
     let all = leg.source_reader(place).committed();
-    let Some(first) = first_in(&all, offsets).await.map_err(NotDone::not_yet)? else { return Ok(false) };
+    let log_start = all.offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?;
+    let Some(first) =
+        first_in(&all, offsets.start.max(log_start)..offsets.end).await.map_err(NotDone::not_yet)?
+    else {
+        return Ok(false);
+    };
     let originals = all.without(leg.producers_at_source().await?.into());
     Ok(first_in(&originals, first.offset..first.offset + 1).await.map_err(NotDone::not_yet)?.is_none())
 }
