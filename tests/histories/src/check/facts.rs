@@ -247,6 +247,8 @@ pub(crate) struct Facts {
     pub(crate) troubled_topics: BTreeSet<Topic>,
     /// Like `calm`, but not ended by a pause or a stopped partition.
     pub(crate) reachable: Calm,
+    /// When the last drill without clients began.
+    pub(crate) rehearsed_at: Option<Duration>,
 
     pub(crate) records: Vec<Written>,
     pub(crate) schemas: SchemaFacts,
@@ -347,6 +349,7 @@ impl Facts {
                 .collect(),
             calm: Calm::default(),
             reachable: Calm::default(),
+            rehearsed_at: None,
             calm_elsewhere: Calm::default(),
             troubled_topics: BTreeSet::new(),
             records: Vec::new(),

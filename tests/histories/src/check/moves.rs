@@ -21,6 +21,8 @@ pub(crate) struct BeforeMove {
     is_one_way: bool,
     /// The next record of some group was never copied, so its offset has no translation.
     has_unmapped_group: bool,
+    /// A cluster has been unreachable since shortly before the last rehearsal.
+    has_rehearsed_in_outage: bool,
     /// The source partitions that the flow had stopped because their logs no longer matched the copy.
     stopped: BTreeSet<(String, i32)>,
     /// For each group and topic, the records that it was going to read again anyway.
@@ -57,6 +59,9 @@ impl BeforeMove {
             should_pass: should_pass(facts, asked),
             is_one_way: !facts.has(Circumstance::TwoWay) && !facts.has(Circumstance::Edit),
             has_unmapped_group: stands_before_copy(facts, asked.destination()),
+            has_rehearsed_in_outage: facts
+                .rehearsed_at
+                .is_some_and(|at| !facts.reachable.has_lasted(READY_TIME, at)),
             should_take_topics: asked.names_cluster
                 && asked.operation != Operation::Failover
                 && !facts.has(Circumstance::TwoWay)
@@ -76,10 +81,11 @@ impl BeforeMove {
     }
 
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
-        // Readiness fails until a drill is repeated that the operator has aborted, or has interrupted with a move.
+        // Readiness fails until a drill is repeated that the operator has aborted, or has interrupted with a move, or that has met an outage.
         let interruptions = ["aborted: by ", "aborted: superseded by ", "records: the flow is not running"];
         let is_advised = reason.contains("is not ready: drill: ")
-            && interruptions.iter().any(|cause| reason.contains(cause))
+            && (interruptions.iter().any(|cause| reason.contains(cause))
+                || self.has_rehearsed_in_outage && reason.contains("did not pass: readiness: "))
             && !reason.contains("same_offsets: ");
         let is_true = self.has_unmapped_group && reason.contains("is not ready: groups: ");
         (self.should_pass && !is_advised && !is_true

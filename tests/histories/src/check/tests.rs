@@ -787,3 +787,19 @@ fn a_group_may_pass_an_older_value_only_if_the_cleaner_has_removed_its_original(
         assert_eq!(groups::check(&facts).is_empty(), is_excused, "{topic}, {at_east:?}");
     }
 }
+
+#[test]
+fn a_rehearsal_may_find_the_flow_not_ready_only_around_an_outage() {
+    for (rehearsed_at, is_excused) in [(5, true), (25, true), (40, false)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.now = Duration::from_secs(90);
+        facts.calm.note(true, Duration::from_secs(45));
+        facts.reachable.note(true, Duration::from_secs(10));
+        facts.rehearsed_at = Some(Duration::from_secs(rehearsed_at));
+        show_flow(&mut facts, "running", None);
+        let failure = BeforeMove::new(&facts, Move::plain(Operation::Promote, FLOW)).check_refusal(
+            "east--west is not ready: drill: the last drill did not pass: readiness: partitions",
+        );
+        assert_eq!(failure.is_none(), is_excused, "{rehearsed_at}");
+    }
+}

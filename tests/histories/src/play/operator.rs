@@ -57,15 +57,15 @@ impl Operator {
             Command::Approve(flow) => {
                 (stage.post(&format!("flows/{flow}/operation/approve"), none).await, None)
             }
-            Command::Rehearse { flow, isolates: false } => {
-                (stage.post(&format!("flows/{flow}/rehearse"), none).await, None)
+            Command::Rehearse { flow, isolates } => {
+                let (route, body) = match isolates {
+                    true => ("drills", json!({ "mode": "isolate", "isolate_ms": 20_000 })),
+                    false => ("rehearse", none),
+                };
+                let now = stage.facts().now;
+                stage.facts().rehearsed_at = Some(now);
+                (stage.post(&format!("flows/{flow}/{route}"), body).await, None)
             }
-            Command::Rehearse { flow, isolates: true } => (
-                stage
-                    .post(&format!("flows/{flow}/drills"), json!({ "mode": "isolate", "isolate_ms": 20_000 }))
-                    .await,
-                None,
-            ),
             Command::Pause { flow, seconds } => {
                 let query =
                     seconds.map_or(String::new(), |seconds| format!("?duration_ms={}", seconds * 1_000));
