@@ -20,7 +20,7 @@ use crate::world::daemon_principal;
 
 const READ_AND_WRITE: &[i8] = &[acl::READ, acl::WRITE];
 /// Strait begins to watch a cluster for stray writes within this time after it answers again.
-const FIRST_LOOK: Duration = Duration::from_secs(8);
+pub(super) const FIRST_LOOK: Duration = Duration::from_secs(8);
 
 /// The sessions that outlast their steps.
 #[derive(Default)]

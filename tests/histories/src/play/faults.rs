@@ -7,6 +7,7 @@ use strait_client::TopicPartition;
 use strait_wire::api_key::ApiKey;
 use strum::VariantArray;
 
+use super::applications::FIRST_LOOK;
 use super::applications::allow_transactions;
 use super::clients::OLD;
 use super::logs::stores_move;
@@ -68,6 +69,10 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
         Fault::Mend(site) => lines.mend(site),
         Fault::Expire(site, topic) => expire(stage, site, topic).await?,
         Fault::PassDays(days) => {
+            // Real days would give Strait the time to see a stray write before retention deletes it.
+            if !stage.facts().strayed.is_empty() {
+                stage.pause(FIRST_LOOK).await?;
+            }
             stage.world.skip_time(DAY * days)?;
             note_days(&mut stage.facts(), stage.now());
             // Every periodic task of the brokers is due now.
