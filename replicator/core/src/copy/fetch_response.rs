@@ -12,6 +12,8 @@ use super::partition::{PartitionReplicator, is_filler_batch};
 use super::provenance::{BatchProducer, Verdict, Verdicts};
 use crate::rewrite::{AbortedTransactions, Poison, Prepared, RewriteRules, Rewriter};
 
+const NO_PRODUCER: BatchProducer = BatchProducer { producer_id: -1, is_transactional: false };
+
 /// What a response means for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchAnswer {
@@ -141,6 +143,10 @@ impl Intake<'_> {
                         None => unless_lost(&entry, verdict, emptied),
                     };
                     match verdict {
+                        // A refill has made it one of the source's own, whose feed tells later flows where it came from.
+                        Ok(verdict) if !self.is_decided(verdict) => {
+                            return Err(IntakeError::UnknownProducers);
+                        }
                         Ok(verdict) => entries.push((entry, verdict)),
                         Err(obstacle) => {
                             read = Err(obstacle);
@@ -189,13 +195,20 @@ impl Intake<'_> {
             .collect();
         unknown.sort_unstable();
         unknown.dedup();
+        if unknown.is_empty() && self.admissions.of(Origin::SOURCE).is_none() {
+            // A refill needs the admission of the source's own records, to which those without a producer belong.
+            unknown.push(NO_PRODUCER);
+        }
         unknown
     }
 
     fn verdict_on(&self, entry: &Entry) -> Option<Verdict> {
-        self.verdicts
-            .of(producer_of(entry))
-            .filter(|verdict| verdict.origin().is_none_or(|origin| self.admissions.of(origin).is_some()))
+        self.verdicts.of(producer_of(entry)).filter(|verdict| self.is_decided(*verdict))
+    }
+
+    /// Whether the batches of this verdict are dropped, or their origin was admitted or refused.
+    fn is_decided(&self, verdict: Verdict) -> bool {
+        verdict.origin().is_none_or(|origin| self.admissions.of(origin).is_some())
     }
 
     fn obstacle(&self, entry: &Entry, verdict: Verdict, rules: &RewriteRules) -> Option<IntakeError> {
@@ -270,9 +283,7 @@ fn is_data_below(entry: &Entry, offset: i64) -> bool {
 }
 
 fn producer_of(entry: &Entry) -> BatchProducer {
-    let Entry::Closed(batch) = entry else {
-        return BatchProducer { producer_id: -1, is_transactional: false };
-    };
+    let Entry::Closed(batch) = entry else { return NO_PRODUCER };
     let header = batch.header();
     BatchProducer { producer_id: header.producer_id, is_transactional: header.attributes.is_transactional() }
 }
