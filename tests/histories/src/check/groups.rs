@@ -33,6 +33,15 @@ pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> 
     with_offset.flat_map(|(.., ahead)| ahead).filter(|record| reader.read.contains(record)).count()
 }
 
+/// Those of them that are second copies, for which an operator has asked.
+pub(super) fn requested_repeats(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
+    let repeats = divided(facts, group, topic, site).into_iter().map(|(_, behind, ahead)| {
+        let behind = BTreeSet::from_iter(behind);
+        ahead.iter().filter(|id| facts.records[**id].may_repeat && behind.contains(id)).count()
+    });
+    repeats.sum()
+}
+
 /// The same, including the records that compaction or retention has removed at `site`. Another cluster may still have them.
 pub(super) fn rereads_before_cleanup(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
     let is_cleaned = |id: &RecordId| topic.is_compacted() || facts.records[*id].deleted_at.contains(&site);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::PartitionAccount;
-use super::groups::{rereads, rereads_before_cleanup, stands_before_copy};
+use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_before_copy};
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
@@ -227,7 +227,9 @@ impl BeforeMove {
         report.findings.groups.iter().filter(|_| is_planned).find_map(|moved| {
             let of_group = self.rereads.iter().filter(|((group, _), _)| group.to_string() == moved.group);
             let added = of_group.map(|(&(group, topic), before)| {
-                rereads(facts, group, topic, facts.topics[&topic].consumers_at).saturating_sub(*before)
+                let site = facts.topics[&topic].consumers_at;
+                rereads(facts, group, topic, site)
+                    .saturating_sub(before + requested_repeats(facts, group, topic, site))
             });
             let (counted, reported): (usize, usize) = (added.sum(), moved.replayed?);
             (counted > reported).then(|| {

@@ -803,3 +803,18 @@ fn a_rehearsal_may_find_the_flow_not_ready_only_around_an_outage() {
         assert_eq!(failure.is_none(), is_excused, "{rehearsed_at}");
     }
 }
+
+#[test]
+fn only_a_second_copy_that_an_operator_has_asked_for_is_no_reread_of_the_move() {
+    for (may_repeat, log, expected) in [(true, [0, 1, 0], 1), (false, [0, 1, 0], 0), (true, [1, 2, 0], 0)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.records[0].may_repeat = may_repeat;
+        facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), 2);
+        set_log(&mut facts, West, 0, &log);
+        assert_eq!(
+            groups::requested_repeats(&facts, Group::Billing, Topic::Orders, West),
+            expected,
+            "{log:?}"
+        );
+    }
+}
