@@ -40,6 +40,7 @@ fn healthy(topic: Topic) -> Facts {
         has_acl_for_all: false,
         has_prefixed_acl: false,
         missing_calls,
+        allows_flush: true,
         catch_up: CatchUp::Never,
     });
     facts.note_created(topic, Duration::ZERO);

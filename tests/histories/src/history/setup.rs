@@ -275,6 +275,9 @@ pub(crate) struct Setup {
     #[serde(default)]
     pub(crate) has_prefixed_acl: bool,
     pub(crate) missing_calls: Option<(Site, Calls)>,
+    /// Whether a topic may have `flush.messages`. Otherwise, a power loss can also take the last records of a state topic.
+    #[serde(default)]
+    pub(crate) allows_flush: bool,
     /// The clusters that have a Schema Registry.
     #[serde(default)]
     pub(crate) registries: BTreeMap<Site, Dialect>,

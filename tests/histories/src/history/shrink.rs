@@ -57,6 +57,7 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| history.setup.has_acl_for_all = false,
     |history| history.setup.has_prefixed_acl = false,
     |history| history.setup.missing_calls = None,
+    |history| history.setup.allows_flush = true,
     |history| each_flow(history, |flow| flow.naming = Naming::Default),
     |history| each_flow(history, |flow| flow.offsets = Offsets::Translated),
     |history| each_flow(history, |flow| flow.delivery = Delivery::ExactlyOnce),

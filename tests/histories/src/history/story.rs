@@ -68,6 +68,9 @@ impl Display for Setup {
                 "The other clusters have allow.everyone.if.no.acl.found=true, and no ACLs for Strait."
             )?;
         }
+        if !self.allows_flush {
+            writeln!(f, "The clusters refuse to create topics with flush.messages.")?;
+        }
         match self.missing_calls {
             Some((site, Calls::Acls)) => {
                 writeln!(f, "The cluster {site} does not offer the requests for ACLs.")

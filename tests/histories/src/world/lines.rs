@@ -47,7 +47,11 @@ impl Lines {
         let lines = Rc::new(Self {
             conditions: RefCell::default(),
             changed: Notify::new(),
-            refusals: setup.sites().into_iter().map(|site| (site, Refusals::new(missing_at(site)))).collect(),
+            refusals: setup
+                .sites()
+                .into_iter()
+                .map(|site| (site, Refusals::new(missing_at(site), setup.allows_flush)))
+                .collect(),
             traffic: RefCell::new(Traffic::new()),
             are_encrypted: setup.certificates.is_some(),
         });

@@ -89,13 +89,14 @@ impl InForce {
 /// The refusals of one cluster.
 pub(super) struct Refusals {
     missing_calls: Option<Calls>,
+    allows_flush: bool,
     all: RefCell<Vec<Rc<InForce>>>,
     names: TopicNames,
 }
 
 impl Refusals {
-    pub(super) fn new(missing_calls: Option<Calls>) -> Self {
-        Self { missing_calls, all: RefCell::default(), names: Rc::default() }
+    pub(super) fn new(missing_calls: Option<Calls>, allows_flush: bool) -> Self {
+        Self { missing_calls, allows_flush, all: RefCell::default(), names: Rc::default() }
     }
 
     pub(super) fn add(&self, refusal: Refusal) {
@@ -129,6 +130,9 @@ impl Refusals {
             (None, ApiKey::API_VERSIONS, Some(calls)) => call.patch::<ApiVersionsRequest>(move |response| {
                 response.api_keys.retain(|offered| !keys_of(calls).contains(&ApiKey(offered.api_key)));
             }),
+            (None, ApiKey::CREATE_TOPICS, _) if !self.allows_flush && asks_for_flush(&call)? => {
+                refuse_creation(call, ErrorCode::POLICY_VIOLATION.0)
+            }
             (None, ApiKey::METADATA, _) if !all.is_empty() => {
                 let names = Rc::clone(&self.names);
                 call.patch::<MetadataRequest>(move |response| {
@@ -210,6 +214,20 @@ impl Call {
 /// Adds a default entry, whose type the caller need not name.
 fn add<T: Default>(entries: &mut Vec<T>) -> &mut T {
     entries.push_mut(T::default())
+}
+
+fn asks_for_flush(call: &Call) -> Result<bool> {
+    let topics = call.request::<CreateTopicsRequest>()?.topics;
+    Ok(topics.iter().flat_map(|topic| &topic.configs).any(|config| config.name == "flush.messages"))
+}
+
+fn refuse_creation(call: Call, code: i16) -> Result<Intercepted> {
+    call.answer::<CreateTopicsRequest>(|request, response| {
+        for topic in request.topics {
+            let one = add(&mut response.topics);
+            (one.name, one.error_code) = (topic.name, code);
+        }
+    })
 }
 
 fn refuse(api: ApiKey, call: Call, in_force: Rc<InForce>) -> Result<Intercepted> {
@@ -468,12 +486,7 @@ fn refuse_admin_call(api: ApiKey, call: Call, code: i16) -> Result<Intercepted> 
                 }
             })
         }
-        ApiKey::CREATE_TOPICS => call.answer::<CreateTopicsRequest>(|request, response| {
-            for topic in request.topics {
-                let one = add(&mut response.topics);
-                (one.name, one.error_code) = (topic.name, code);
-            }
-        }),
+        ApiKey::CREATE_TOPICS => refuse_creation(call, code),
         ApiKey::CREATE_PARTITIONS => call.answer::<CreatePartitionsRequest>(|request, response| {
             for topic in request.topics {
                 let one = add(&mut response.results);
