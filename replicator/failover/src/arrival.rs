@@ -12,6 +12,8 @@ use strait_replicator_core::group::landing::{Landing, Repeats};
 pub struct Arrival {
     /// It had lost its records from this offset on, and was refilled.
     pub lost_from: Option<i64>,
+    /// Its topic was created again since the flow that leaves it has last copied from it.
+    pub is_recreated: bool,
     /// Its counterpart at the side that groups leave was deleted and created again.
     pub is_counterpart_recreated: bool,
     /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them.
@@ -25,7 +27,8 @@ pub struct Arrival {
 impl Arrival {
     /// The first record of this partition that a group has yet to read, given what the map of the flow that leaves it says.
     pub fn first_unread(self, by_map: Translated) -> Translated {
-        let is_valid = !self.is_counterpart_recreated
+        let is_valid = !self.is_recreated
+            && !self.is_counterpart_recreated
             && self.lost_from.is_none_or(|lost_from| by_map.offset() < Some(lost_from));
         if is_valid { by_map } else { Translated::NotCopied }
     }

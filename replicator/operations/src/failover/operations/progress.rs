@@ -486,8 +486,8 @@ impl Leg {
         let metadata = self.source.metadata().await;
         let stored = self.stored_as(|position| (position.source_topic_id, position.source_offset)).await?;
         let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset))| {
-            let (end, ids) = (*ends.get(&place)?, [metadata.topics.get(&place.0)?.id, topic_id]);
-            let is_recreated = ids[0] != ids[1] && !ids.contains(&Uuid::ZERO);
+            let (end, is_recreated) =
+                (*ends.get(&place)?, is_other_topic(metadata.topics.get(&place.0)?.id, topic_id));
             (end > 0 && (is_recreated || offset > end)).then_some((place, end))
         });
         let outdated: Offsets = outdated.collect();
@@ -564,6 +564,11 @@ impl Leg {
 /// Whether the cluster's topic of this name has this id, so that a position which was stored with the id still describes it.
 pub(super) fn has_topic(metadata: &Metadata, topic: &str, id: Uuid) -> bool {
     metadata.topics.get(topic).is_some_and(|topic| topic.id == id)
+}
+
+/// Whether both ids are known, and differ.
+pub(super) fn is_other_topic(one: Uuid, other: Uuid) -> bool {
+    one != other && ![one, other].contains(&Uuid::ZERO)
 }
 
 /// The producer ids that flows have published. Their keys come before all others.

@@ -17,7 +17,7 @@ use tokio::sync::OnceCell;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, ends_at, read_each, read_from};
+use super::progress::{Leg, Place, ends_at, is_other_topic, read_each, read_from};
 
 use super::steps::Steps;
 
@@ -101,11 +101,13 @@ impl Translation {
         let own = self.out_map.translate(Way::ToTarget, asked).await?;
         let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
         let unread = self.opposite_map.next_copied(&arriving).await?;
+        let outdated = self.outdated_maps().await?;
         let mut translated = Vec::new();
         for one @ (place, offset) in asked {
             let by_map =
                 unread.get(&(self.arrival(place), *offset)).copied().unwrap_or(Translated::NotCopied);
-            let facts = self.facts(place);
+            let mut facts = self.facts(place);
+            facts.is_recreated = outdated.contains(&self.arrival(place));
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
             translated.push((one.clone(), facts, own, facts.first_unread(by_map)));
         }
@@ -114,6 +116,19 @@ impl Translation {
             Ok((one, landing))
         });
         Ok(BTreeMap::from_iter(landings.await?))
+    }
+
+    /// The partitions at the side that clients move to for which the opposite flow has only the map of an earlier topic.
+    async fn outdated_maps(&self) -> Result<BTreeSet<Place>, NotDone> {
+        if self.opposite_map.stored().is_none() {
+            return Ok(BTreeSet::new());
+        }
+        let mut ids = self.opposite.stored_as(|position| position.source_topic_id).await?;
+        let metadata = self.opposite.source.metadata().await;
+        ids.retain(|(topic, _), id| {
+            metadata.topics.get(topic).is_some_and(|now| is_other_topic(now.id, *id))
+        });
+        Ok(ids.into_keys().collect())
     }
 
     /// An offset after the last record that was written at the side that is left lands where the copy of that record ends, which
