@@ -219,10 +219,15 @@ pub(crate) struct Calm {
 
 impl Calm {
     pub(crate) fn note(&mut self, is_calm: bool, now: Duration) {
-        self.since = is_calm.then(|| self.since.unwrap_or(now));
+        self.note_without_sync(is_calm, now);
         if self.has_lasted(SYNC_TIME, now) {
             self.synced_until = Some(now - SYNC_TIME);
         }
+    }
+
+    /// The same while no flow leaves the cluster at which clients work.
+    pub(crate) fn note_without_sync(&mut self, is_calm: bool, now: Duration) {
+        self.since = is_calm.then(|| self.since.unwrap_or(now));
     }
 
     pub(crate) fn has_lasted(&self, time: Duration, now: Duration) -> bool {

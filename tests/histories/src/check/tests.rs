@@ -819,3 +819,17 @@ fn only_a_second_copy_that_an_operator_has_asked_for_is_no_reread_of_the_move() 
         );
     }
 }
+
+#[test]
+fn a_failover_may_lose_a_commit_only_if_no_flow_had_the_time_to_sync_it() {
+    for (is_syncing, expected) in [(true, Some(Symptom::GroupLostOffset)), (false, None)] {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        let note = if is_syncing { facts::Calm::note } else { facts::Calm::note_without_sync };
+        [0, 60].into_iter().for_each(|at| note(&mut facts.calm, true, Duration::from_secs(at)));
+        facts.forget_unsynced_offsets(Topic::Orders);
+        move_clients(&mut facts, Topic::Orders);
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{is_syncing}");
+    }
+}

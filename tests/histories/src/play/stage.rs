@@ -215,7 +215,11 @@ impl Stage {
         for topic in Vec::from_iter(running.filter_map(|(_, partition)| Topic::named(&partition.topic))) {
             facts.topic(topic).copied_at = Some(now);
         }
-        facts.calm.note(is_calm, now);
+        match facts.status.flows.iter().any(|(_, flow)| flow.is_resting() && flow.next_operation().is_some())
+        {
+            true => facts.calm.note_without_sync(is_calm, now),
+            false => facts.calm.note(is_calm, now),
+        }
         facts.note_reachable(!is_interrupted && refusals.is_empty());
         facts.calm_elsewhere.note(!is_disturbed, now);
     }
