@@ -23,6 +23,10 @@ pub async fn records_beyond(
         if let Some(code) = known.map(|known| known.error).filter(|code| code.is_authorization()) {
             return Err(format!("the broker returned {code} for {topic}-{partition}").into());
         }
+        // The topic was created again with fewer partitions.
+        if known.is_some_and(|known| known.error.is_ok() && !known.partitions.contains_key(partition)) {
+            continue;
+        }
         let (topic_id, leader) = known
             .filter(|known| known.error.is_ok())
             .and_then(|known| Some((known.id, known.partitions.get(partition)?.leader)))
