@@ -143,6 +143,8 @@ pub(crate) struct TopicFacts {
     pub(crate) deleted: Option<(Site, Duration)>,
     /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
     pub(crate) is_deselected: bool,
+    /// The cluster that its consumers have left, if their last move was a failover.
+    pub(crate) failed_over_from: Option<Site>,
     /// When a flow was last seen copying it.
     pub(crate) copied_at: Option<Duration>,
     /// When an operator last reset a flow to its earliest record.
@@ -330,6 +332,7 @@ impl Facts {
             changed_at: None,
             deleted: None,
             is_deselected: false,
+            failed_over_from: None,
             copied_at: None,
             reset_at: None,
             rights: BTreeMap::new(),
@@ -531,6 +534,13 @@ impl Facts {
     pub(crate) fn excuse_unseen_topic(&mut self, topic: Topic, destination: Site) {
         if !self.has_log(destination, topic) {
             self.each_record(Some(topic), |record| _ = record.not_expected_at.insert(destination));
+        }
+    }
+
+    /// A failover does not wait for consumers, and no move follows a commit that they make at the lost cluster afterwards.
+    pub(crate) fn note_commit(&mut self, (group, topic): (Group, Topic), site: Site, at: Duration) {
+        if self.topics[&topic].failed_over_from != Some(site) {
+            self.readers.entry((group, topic)).or_default().committed = Some((at, site));
         }
     }
 

@@ -833,3 +833,15 @@ fn a_failover_may_lose_a_commit_only_if_no_flow_had_the_time_to_sync_it() {
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{is_syncing}");
     }
 }
+
+#[test]
+fn a_commit_at_the_cluster_that_clients_have_left_may_be_lost_only_after_a_failover() {
+    for (failed_over_from, expected) in [(None, Some(Symptom::GroupLostOffset)), (Some(East), None)] {
+        let mut facts = healthy(Topic::Orders);
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default().read = [0].into();
+        move_clients(&mut facts, Topic::Orders);
+        facts.topic(Topic::Orders).failed_over_from = failed_over_from;
+        facts.note_commit((Group::Billing, Topic::Orders), East, Duration::ZERO);
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{failed_over_from:?}");
+    }
+}

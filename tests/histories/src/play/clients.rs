@@ -200,15 +200,15 @@ impl Reading {
             None => consumer.commit().await?,
         }
         {
-            let readers = &mut self.facts.borrow_mut().readers;
-            let reader = readers.entry((self.group, self.topic)).or_default();
+            let facts = &mut *self.facts.borrow_mut();
+            let reader = facts.readers.entry((self.group, self.topic)).or_default();
             let now = self.began.elapsed();
             let has_paused = reader.committed.is_none_or(|(at, _)| now > at + Self::COMMIT_INTERVAL);
             if self.group == Group::Archive && has_paused {
                 reader.resumed_at = Some(SystemTime::now());
             }
-            reader.committed = Some((now, self.site));
             reader.known_since.get_or_insert_with(SystemTime::now);
+            facts.note_commit((self.group, self.topic), self.site, now);
         }
         sleep(self.stays).await;
         if let Some(member) = member {

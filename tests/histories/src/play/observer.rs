@@ -413,7 +413,11 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
         }
         let state = facts.topic(topic);
         state.is_closed = active.cluster.is_none();
-        state.consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
+        let consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
+        if consumers_at != state.consumers_at {
+            state.failed_over_from = (asked.operation == Operation::Failover).then_some(state.consumers_at);
+            state.consumers_at = consumers_at;
+        }
         if let Some(site) = active.cluster.filter(|site| *site != state.producers_at) {
             // A later failback does not concern a topic that has returned already.
             if site == flow.source {
