@@ -11,6 +11,9 @@ use super::DaemonStatus;
 use crate::clock::unix_ms;
 use crate::last_failure::LastFailure;
 
+/// Ends the entry with which a standby names the owner. The other errors of that subject are about this instance's own lease.
+const OWNS_THE_FLOW: &str = "owns the flow";
+
 /// What an error is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -47,6 +50,10 @@ impl ErrorStatus {
         let now_ms = unix_ms();
         Self { subject, error, since_ms: now_ms, at_ms: now_ms }
     }
+
+    pub(super) fn names_owner(&self) -> bool {
+        self.subject == Subject::Owner && self.error.ends_with(OWNS_THE_FLOW)
+    }
 }
 
 /// The errors of a part of a flow.
@@ -68,9 +75,10 @@ impl Errors {
         self.0.remove(&subject);
     }
 
-    /// Ends the errors of all other subjects.
-    pub(crate) fn retain(&mut self, subject: Subject) {
-        self.0.retain(|of, _| *of == subject);
+    /// Names the instance that owns the shard. What went wrong while this one copied it is no longer its concern.
+    pub(crate) fn stand_by_for(&mut self, owner: &str) {
+        self.0.retain(|of, _| *of == Subject::Owner);
+        self.report(Subject::Owner, &format_args!("instance {owner} {OWNS_THE_FLOW}"));
     }
 
     /// It works again, unless there was an error after `at_ms`.

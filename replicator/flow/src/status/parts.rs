@@ -371,9 +371,10 @@ impl FlowStatus {
         failure.filter(|_| !is_held(state)).map_or(state, |failure| failure.state)
     }
 
-    /// Whether an entry of `errors` only names the flow's owner, as a standby does. That does not keep the flow from copying.
+    /// Whether an entry of `errors` only names the flow's owner, as a standby does. That does not keep the flow from copying. A daemon
+    /// that runs some shards also names the owner of the others.
     pub fn only_names_owner(&self, error: &ErrorStatus) -> bool {
-        (error.subject, self.state) == (Subject::Owner, StateName::Standby)
+        (error.subject, self.state) == (Subject::Owner, StateName::Standby) || error.names_owner()
     }
 
     /// Why nothing of the flow is copied, where that is not wanted.

@@ -136,9 +136,7 @@ impl Ownership {
         let stand_by = |owner: &str| {
             status.update_shard(&shard, |shard| {
                 shard.leave_to_others(StateName::Standby);
-                // What went wrong while this instance copied the flow is no longer its concern.
-                shard.errors.retain(Subject::Owner);
-                shard.errors.report(Subject::Owner, &format_args!("instance {owner} owns the flow"));
+                shard.errors.stand_by_for(owner);
             });
         };
         let mut view = StateView::of_shard(&shard);
