@@ -22,7 +22,7 @@ use super::created_acls::CreatedAcls;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
-use super::progress::{Leg, application_topics, selection_of};
+use super::progress::{Leg, application_topics, remote_set, selection_of};
 use super::repair::is_source_rebuilt;
 use super::steps::Steps;
 use crate::control::Document;
@@ -167,10 +167,13 @@ impl Steps {
         };
         let (permissions, mut needs) = match read {
             Some(read) => read,
-            None => (
-                control.document(&self.id, WITHHELD)?.unwrap_or_default(),
-                control.document(&self.id, FOR_TARGET)?.unwrap_or_default(),
-            ),
+            None => {
+                // They may have been stored before some topics moved, and those have got newer ones from their own move.
+                let moved = remote_set(&self.flow()?, &self.asked.others_at_target())?;
+                let mut stored = control.document(&self.id, WITHHELD)?.unwrap_or_default();
+                stored.retain(|one| one.is_prefix || !moved.contains(&one.topics));
+                (stored, control.document(&self.id, FOR_TARGET)?.unwrap_or_default())
+            }
         };
         let some_topics = self.some_topics().await?;
         if let Some(moving) = &some_topics {
