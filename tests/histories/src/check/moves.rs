@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::answers::PartitionAccount;
 use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_before_copy};
 use super::offsets::SHORT_JUMP;
+use super::routes::routes;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
 
@@ -23,6 +24,8 @@ pub(crate) struct BeforeMove {
     has_unmapped_group: bool,
     /// A cluster has been unreachable since shortly before the last rehearsal.
     has_rehearsed_in_outage: bool,
+    /// The cluster that clients are to leave has only copies of the other one's topics.
+    has_nothing_to_copy: bool,
     /// The source partitions that the flow had stopped because their logs no longer matched the copy.
     stopped: BTreeSet<(String, i32)>,
     /// For each group and topic, the records that it was going to read again anyway.
@@ -62,6 +65,7 @@ impl BeforeMove {
             has_rehearsed_in_outage: facts
                 .rehearsed_at
                 .is_some_and(|at| !facts.reachable.has_lasted(READY_TIME, at)),
+            has_nothing_to_copy: routes(facts).iter().all(|route| route.to.site != asked.destination()),
             should_take_topics: asked.names_cluster
                 && asked.operation != Operation::Failover
                 && !facts.has(Circumstance::TwoWay)
@@ -87,7 +91,8 @@ impl BeforeMove {
             && (interruptions.iter().any(|cause| reason.contains(cause))
                 || self.has_rehearsed_in_outage && reason.contains("did not pass: readiness: "))
             && !reason.contains("same_offsets: ");
-        let is_true = self.has_unmapped_group && reason.contains("is not ready: groups: ");
+        let is_true = self.has_unmapped_group && reason.contains("is not ready: groups: ")
+            || self.has_nothing_to_copy && reason.contains("finds none of its topics");
         (self.should_pass && !is_advised && !is_true
             || self.is_one_way && reason.contains("you have configured the reverse flow")
             || self.should_take_topics && reason.contains("expected no topics"))

@@ -845,3 +845,17 @@ fn a_commit_at_the_cluster_that_clients_have_left_may_be_lost_only_after_a_failo
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{failed_over_from:?}");
     }
 }
+
+#[test]
+fn readiness_may_miss_all_topics_only_if_the_source_has_none() {
+    for has_topic in [true, false] {
+        let mut facts = healthy(Topic::Orders);
+        facts.now = Duration::from_secs(60);
+        facts.calm.note(true, Duration::ZERO);
+        facts.logs.retain(|log, _| has_topic || log.site != East);
+        show_flow(&mut facts, "running", None);
+        let failure = BeforeMove::new(&facts, Move::plain(Operation::Promote, FLOW))
+            .check_refusal("the flow is not ready: partitions: the flow finds none of its topics at east");
+        assert_eq!(failure.is_some(), has_topic);
+    }
+}
