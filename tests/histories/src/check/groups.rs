@@ -33,10 +33,11 @@ pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> 
     with_offset.flat_map(|(.., ahead)| ahead).filter(|record| reader.read.contains(record)).count()
 }
 
-/// Those of them that are second copies, for which an operator has asked.
+/// Those of them that are second copies, after a reset or the deletion of a topic.
 pub(super) fn requested_repeats(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
+    let Some(reader) = facts.readers.get(&(group, topic)) else { return 0 };
     let repeats = divided(facts, group, topic, site).into_iter().map(|(_, behind, ahead)| {
-        let behind = BTreeSet::from_iter(behind);
+        let behind = &BTreeSet::from_iter(behind) & &reader.read;
         ahead.iter().filter(|id| facts.records[**id].may_repeat && behind.contains(id)).count()
     });
     repeats.sum()

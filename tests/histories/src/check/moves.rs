@@ -37,7 +37,12 @@ pub(crate) struct BeforeMove {
 impl BeforeMove {
     pub(crate) fn new(facts: &Facts, asked: Move) -> Self {
         let at_home = |&(group, topic): &(Group, Topic)| {
-            ((group, topic), rereads_before_cleanup(facts, group, topic, facts.topics[&topic].consumers_at))
+            let site = facts.topics[&topic].consumers_at;
+            (
+                (group, topic),
+                rereads_before_cleanup(facts, group, topic, site)
+                    - requested_repeats(facts, group, topic, site),
+            )
         };
         let (copied, named) = (facts.ever_copied(), facts.named_records());
         let is_unsent = |id: &RecordId| {

@@ -810,6 +810,7 @@ fn only_a_second_copy_that_an_operator_has_asked_for_is_no_reread_of_the_move() 
     for (may_repeat, log, expected) in [(true, [0, 1, 0], 1), (false, [0, 1, 0], 0), (true, [1, 2, 0], 0)] {
         let mut facts = healthy(Topic::Orders);
         facts.records[0].may_repeat = may_repeat;
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default().read = [0, 1].into();
         facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), 2);
         set_log(&mut facts, West, 0, &log);
         assert_eq!(
