@@ -25,6 +25,7 @@ use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransacti
 use strait_replicator_flow::state_topic::StateTopic;
 use strait_replicator_flow::status::LedgerEntry;
 use strait_wire::batch::Record;
+use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use tokio::sync::MappedMutexGuard;
 
@@ -564,6 +565,14 @@ impl Leg {
 /// Whether the cluster's topic of this name has this id, so that a position which was stored with the id still describes it.
 pub(super) fn has_topic(metadata: &Metadata, topic: &str, id: Uuid) -> bool {
     metadata.topics.get(topic).is_some_and(|topic| topic.id == id)
+}
+
+/// Whether the partition is known not to exist. A topic can be created again with fewer partitions.
+pub(super) fn lacks_partition(metadata: &Metadata, topic: &str, partition: i32) -> bool {
+    metadata.topics.get(topic).is_none_or(|topic| {
+        (topic.error.is_ok() || topic.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            && !topic.partitions.contains_key(&partition)
+    })
 }
 
 /// Whether both ids are known, and differ.

@@ -21,7 +21,8 @@ use super::compared_logs::ComparedLogs;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::progress::{
-    Leg, Offsets, Place, equal_offsets, has_topic, named, newest_positions, position_at, read_each,
+    Leg, Offsets, Place, equal_offsets, has_topic, lacks_partition, named, newest_positions, position_at,
+    read_each,
 };
 use super::steps::Steps;
 use super::waiting::counted;
@@ -133,12 +134,10 @@ impl Steps {
     ) -> Result<Comparison, NotDone> {
         let (metadata, copied) = (leg.source.metadata().await, self.copied_by(&leg.flow).await?);
         let mut positions = leg.newest_stored().await?;
-        // A remote topic may have been created again with fewer partitions.
         let at_target =
             leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
         positions.retain(|(topic, partition), _| {
-            let copy = copied.get(topic).and_then(|remote| at_target.topics.get(remote));
-            copy.is_some_and(|copy| copy.partitions.contains_key(partition))
+            copied.get(topic).is_some_and(|remote| !lacks_partition(&at_target, remote, *partition))
         });
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
             has_topic(&metadata, topic, position.source_topic_id)
@@ -287,8 +286,7 @@ impl Steps {
             };
 
             let remote = (leg.remote_topic(&place.0), place.1);
-            let is_deleted =
-                at_target.topics.get(&remote.0).is_none_or(|topic| !topic.partitions.contains_key(&remote.1));
+            let is_deleted = lacks_partition(&at_target, &remote.0, remote.1);
             // A flow from a third cluster may have brought the lost records again, and a new partition recognizes their copies.
             let is_refilled_by_others = damage.lost_from == 0
                 && is_hub
