@@ -365,9 +365,11 @@ impl Translation {
             .filter_map(|((copy, partition), at)| Some((((*originals.get(copy)?).clone(), *partition), *at)))
             .collect();
         let answers = self.opposite_map.translate(ToSource, &asked).await?.into_iter();
+        let outdated = if asked.is_empty() { BTreeSet::new() } else { self.outdated_maps().await? };
         let found = answers.filter_map(|((original, offset), answer)| {
             // The map still has the originals that their cluster has lost, and new records take those offsets.
-            let at = answer.offset()?.min(self.lost_from(&original).unwrap_or(i64::MAX));
+            let lost_from = if outdated.contains(&original) { Some(0) } else { self.lost_from(&original) };
+            let at = answer.offset()?.min(lost_from.unwrap_or(i64::MAX));
             Some((((self.opposite.remote_topic(&original.0), original.1), offset), (original, at)))
         });
         Ok(found.collect())

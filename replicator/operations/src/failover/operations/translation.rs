@@ -119,7 +119,7 @@ impl Translation {
     }
 
     /// The partitions at the side that clients move to for which the opposite flow has only the map of an earlier topic.
-    async fn outdated_maps(&self) -> Result<BTreeSet<Place>, NotDone> {
+    pub(super) async fn outdated_maps(&self) -> Result<BTreeSet<Place>, NotDone> {
         if self.opposite_map.stored().is_none() {
             return Ok(BTreeSet::new());
         }
