@@ -276,8 +276,10 @@ pub fn new_state_topic(name: &str, replication_factor: i16, brokers: usize) -> N
 async fn create(cluster: &Cluster, name: &str, replication_factor: i16) -> Result<(), StateError> {
     // What is not compacted yet is read at each start. Confluent Cloud takes segments of 50 MiB at least.
     // A power loss of a whole datacenter must not leave copies without the records that say who wrote them.
-    let all = [("min.cleanable.dirty.ratio", "0.1"), ("segment.bytes", "16777216"), ("flush.messages", "1")];
-    let wishes = [&all[..], &all[..2], &[("segment.bytes", "52428800")]];
+    let flush = ("flush.messages", "1");
+    let small = [flush, ("min.cleanable.dirty.ratio", "0.1"), ("segment.bytes", "16777216")];
+    let large = [flush, ("segment.bytes", "52428800")];
+    let wishes = [&small[..], &large, &[flush], &small[1..], &large[1..]];
     let topic = new_state_topic(name, replication_factor, cluster.metadata().await.brokers.len());
     create_topic(cluster, &topic, &wishes).await?.map_err(StateError::Create)?;
     info!(topic = name, "state topic is created");
