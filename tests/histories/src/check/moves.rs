@@ -28,8 +28,8 @@ pub(crate) struct BeforeMove {
     has_nothing_to_copy: bool,
     /// The source partitions that the flow had stopped because their logs no longer matched the copy.
     stopped: BTreeSet<(String, i32)>,
-    /// For each group and topic, the records that it was going to read again anyway.
-    rereads: BTreeMap<(Group, Topic), usize>,
+    /// For each group and topic, the records that it was going to read again anyway, and the requested repeats among them.
+    rereads: BTreeMap<(Group, Topic), (usize, usize)>,
     /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
     unsent: BTreeSet<RecordId>,
 }
@@ -38,11 +38,8 @@ impl BeforeMove {
     pub(crate) fn new(facts: &Facts, asked: Move) -> Self {
         let at_home = |&(group, topic): &(Group, Topic)| {
             let site = facts.topics[&topic].consumers_at;
-            (
-                (group, topic),
-                rereads_before_cleanup(facts, group, topic, site)
-                    - requested_repeats(facts, group, topic, site),
-            )
+            let all = rereads_before_cleanup(facts, group, topic, site);
+            ((group, topic), (all, requested_repeats(facts, group, topic, site)))
         };
         let (copied, named) = (facts.ever_copied(), facts.named_records());
         let is_unsent = |id: &RecordId| {
@@ -236,10 +233,10 @@ impl BeforeMove {
         let is_planned = matches!(self.asked.operation, Operation::Promote | Operation::Failback);
         report.findings.groups.iter().filter(|_| is_planned).find_map(|moved| {
             let of_group = self.rereads.iter().filter(|((group, _), _)| group.to_string() == moved.group);
-            let added = of_group.map(|(&(group, topic), before)| {
+            let added = of_group.map(|(&(group, topic), &(before, repeats_before))| {
                 let site = facts.topics[&topic].consumers_at;
-                rereads(facts, group, topic, site)
-                    .saturating_sub(before + requested_repeats(facts, group, topic, site))
+                let new_repeats = requested_repeats(facts, group, topic, site).saturating_sub(repeats_before);
+                rereads(facts, group, topic, site).saturating_sub(before + new_repeats)
             });
             let (counted, reported): (usize, usize) = (added.sum(), moved.replayed?);
             (counted > reported).then(|| {
