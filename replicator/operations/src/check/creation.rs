@@ -164,7 +164,7 @@ async fn state_topic(flow: &Flow, target: &Cluster) -> Result<Option<Finding>, C
 
         let found = format!("{} refuses to create Strait's state topic: {error}", flow.target);
         let fix = format!(
-            "Create a topic with one partition and cleanup.policy=compact yourself, and name it {} or {}.",
+            "Create a topic yourself, with one partition, cleanup.policy=compact and if possible flush.messages=1, and name it {} or {}.",
             CURRENT.state, WITHOUT_UNDERSCORES.state
         );
         Finding::new(Level::Failure, &flow.id(), "topics", found).with_fix(fix)
