@@ -108,7 +108,7 @@ impl Steps {
         let (flow, target) = (self.flow()?, self.cluster(Side::Target).await?);
         let (selection, known) = (selection_of(&flow)?, self.state(&flow.target));
         let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
-        let copied_until = Offsets::from_iter(newest_positions(&state, &self.id).filter_map(
+        let stored = Offsets::from_iter(newest_positions(&state, &self.id).filter_map(
             |((topic, partition), position)| {
                 let remote = selection.policy.remote_topic(flow.name_of_source(), &topic);
                 let is_current = selection.moves(&topic)
@@ -116,15 +116,20 @@ impl Steps {
                 is_current.then_some(((remote, partition), position.target_offset))
             },
         ));
+        let copied = self.context.status.flow(&self.id).into_iter().flat_map(|status| status.partitions);
+        let copied = copied.filter(|one| selection.moves(&one.topic));
+        let copied =
+            BTreeMap::from_iter(copied.map(|one| ((one.remote_topic, one.partition), one.target_offset)));
+        // A target that has lost the positions too is compared with what the flow remembers.
+        let remembered = copied.iter().filter_map(|(place, offset)| Some((place.clone(), (*offset)?)));
+        let mut copied_until = Offsets::from_iter(remembered);
+        copied_until.extend(stored);
         let (mut lacking, metadata) = (point.note_short_ends(ends, &copied_until), target.metadata().await);
         let missing = copied_until.keys().filter(|(topic, _)| !metadata.topics.contains_key(topic));
-        let mut missing =
+        let missing =
             point.note_short_ends(&missing.map(|place| (place.clone(), 0)).collect(), &copied_until);
-        if !missing.is_empty() {
-            // A position outlives a topic that was deleted at both clusters, so only those count that the flow was still copying.
-            let copied = self.context.status.flow(&self.id).into_iter().flat_map(|status| status.partitions);
-            lacking.extend(copied.filter_map(|one| missing.remove_entry(&(one.remote_topic, one.partition))));
-        }
+        // A position outlives a topic that was deleted at both clusters, so only those count that the flow was still copying.
+        lacking.extend(missing.into_iter().filter(|(place, _)| copied.contains_key(place)));
         if !lacking.is_empty() {
             findings.note_gap(format!(
                 "{} had lost copies before the failover, so it lacks up to this many offsets: {}",
