@@ -101,6 +101,9 @@ pub struct Position {
     pub remote_topic: Option<Arc<str>>,
     /// Leader epoch of the last batch before `source_offset`, -1 when it is not known.
     pub leader_epoch: i32,
+    /// Stands in for an unknown `leader_epoch`: a source offset, and the epoch of the last leader that has accepted a fetch from there. No
+    /// batch before that offset has a later epoch.
+    pub accepted_fetch: Option<(i64, i32)>,
     /// Next source offset to copy.
     pub source_offset: i64,
     /// What the next batch is stamped with. Batches in transactions do not count.
@@ -132,6 +135,7 @@ impl Position {
             source_topic_id,
             remote_topic: None,
             leader_epoch: -1,
+            accepted_fetch: None,
             source_offset: offset,
             sequences: Sequences::beginning_at(0),
             sequence_shift: Sequence::from_offset(offset),
@@ -157,6 +161,11 @@ impl Position {
     /// Whether the position says nothing about this remote topic, because the flow copied to another one then.
     pub fn is_of_other_topic(&self, remote_topic: &str) -> bool {
         self.remote_topic.as_deref().is_some_and(|stored| stored != remote_topic)
+    }
+
+    /// The epoch of the last leader that has accepted a fetch from this offset, if it is known.
+    pub(super) fn accepting_epoch(&self, source_offset: i64) -> Option<i32> {
+        self.accepted_fetch.filter(|(offset, _)| *offset == source_offset).map(|(_, epoch)| epoch)
     }
 
     /// No record was ever left out or written under another producer id, so sequences count source offsets.

@@ -4,7 +4,9 @@ use strait_wire::error_code::ErrorCode;
 use super::*;
 use crate::coalesce::CoalesceRules;
 use crate::copy::testing::{batch, fetch, restarted, running, send, target_with, write_all};
-use crate::copy::{AtTarget, BatchOutcome, Origin, Sequence, TargetRecord, TransactionUse, WriteRules};
+use crate::copy::{
+    AtTarget, BatchOutcome, Origin, Position, Sequence, TargetRecord, TransactionUse, WriteRules,
+};
 use crate::rewrite::{Prepared, SkipReason};
 
 struct Partition {
@@ -100,6 +102,21 @@ fn a_position_without_an_epoch_is_compared_once_when_the_leader_changes() {
         assert_eq!(partition.poll(), expected, "{end_offset}");
         assert_eq!(partition.position(), end_offset);
     }
+}
+
+#[test]
+fn the_epoch_of_the_accepting_leader_is_stored_with_the_position() {
+    let mut replicator = running(90, 90);
+    replicator.move_to(100);
+    replicator.take_changed_position();
+    for is_changed in [true, false] {
+        replicator.set_accepting_epoch(1);
+        assert_eq!(replicator.take_changed_position().is_some(), is_changed);
+    }
+    let mut stored = replicator.position().to_stored(&[], 0);
+    assert_eq!(Position::from_stored(&stored, &[]).accepting_epoch(100), Some(1));
+    stored.source_offset = 120;
+    assert_eq!(Position::from_stored(&stored, &[]).accepting_epoch(120), None);
 }
 
 #[test]

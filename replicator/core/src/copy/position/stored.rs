@@ -17,6 +17,8 @@ const MARKER_FOLLOWS: &str = "#marker";
 const CONTINUES_BY_SEQUENCE: &str = "#stretch";
 const OUTLIVES_SOURCE: &str = "#outlives";
 const REMOTE_TOPIC: &str = "#to:";
+/// Is followed by the source offset, so that it does not outlive a change of that offset. Its value is the leader epoch.
+const ACCEPTED_FETCH: &str = "#accepted:";
 
 impl Position {
     /// The record that an owner of this `generation` stores. `origins` has the cluster ids by their number.
@@ -34,6 +36,7 @@ impl Position {
         let added = added.into_iter().filter(|(_, value)| *value != 0);
         let names = self.alignment.iter().flat_map(Alignment::to_names).chain(self.noticed_loss.to_names());
         let names = names.chain(self.emptied.map(EmptiedTarget::to_name));
+        let accepted = self.accepting_epoch(self.source_offset);
         StoredPosition {
             generation,
             source_topic_id: self.source_topic_id,
@@ -44,6 +47,7 @@ impl Position {
                 .chain(added.map(|(name, value)| (name.to_owned(), value)))
                 .chain(names.map(|name| (name, 1)))
                 .chain(self.remote_topic.iter().map(|topic| (format!("{REMOTE_TOPIC}{topic}"), 1)))
+                .chain(accepted.map(|epoch| (format!("{ACCEPTED_FETCH}{}", self.source_offset), epoch)))
                 .collect(),
             map: self.map.clone(),
         }
@@ -62,6 +66,10 @@ impl Position {
             source_topic_id: stored.source_topic_id,
             remote_topic: stored.remote_topic().map(Into::into),
             leader_epoch: stored.leader_epoch,
+            accepted_fetch: stored
+                .sequences
+                .iter()
+                .find_map(|(name, epoch)| Some((name.strip_prefix(ACCEPTED_FETCH)?.parse().ok()?, *epoch))),
             source_offset: stored.source_offset,
             sequences: sequences.collect(),
             sequence_shift: Sequence::from_offset(added(SEQUENCE_SHIFT).into()),
@@ -214,6 +222,7 @@ mod tests {
                 marker_follows,
                 continues_by_sequence,
                 outlives_source: marker_follows,
+                accepted_fetch: marker_follows.then_some((offset, 0)),
                 ..Position::beginning_at(Uuid::ZERO, offset)
             };
             let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());

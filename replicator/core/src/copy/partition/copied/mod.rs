@@ -85,6 +85,12 @@ impl Copied {
         self.is_changed = !self.is_held;
     }
 
+    pub(super) fn set_accepted_fetch(&mut self, accepted: Option<(i64, i32)>) {
+        if std::mem::replace(&mut self.position.accepted_fetch, accepted) != accepted {
+            self.store_again();
+        }
+    }
+
     pub(super) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.is_changed)
     }
@@ -124,7 +130,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
-        self.is_unused = false;
+        (self.position.accepted_fetch, self.is_unused) = (None, false);
         self.forget_target_loss();
         // The offsets that are jumped over would be translated to an offset before records that the map does not know.
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {

@@ -39,7 +39,9 @@ impl PartitionReplicator {
     /// The epoch that the leader of `leader_epoch` is to compare with its log. A position that a move or a reset has chosen has no epoch until
     /// a batch is fetched. A new leader is then asked where its predecessor's epoch ends, because it may have reused earlier offsets.
     pub fn compared_epoch(&self, leader_epoch: i32) -> i32 {
-        let accepted_in = self.phase.window().map_or(-1, |window| window.accepted_in_epoch);
+        let accepted_in =
+            self.phase.window().and_then(|window| self.position().accepting_epoch(window.fetch_offset));
+        let accepted_in = accepted_in.unwrap_or(-1);
         match self.fetched_epoch() {
             -1 if accepted_in < leader_epoch && !self.is_probing_epoch() => accepted_in,
             fetched => fetched,
@@ -48,8 +50,9 @@ impl PartitionReplicator {
 
     /// The leader of this epoch has accepted the fetch offset. With -1, no leader is known to have.
     pub fn set_accepting_epoch(&mut self, leader_epoch: i32) {
-        if let Some(window) = self.phase.window_mut() {
-            window.accepted_in_epoch = leader_epoch;
+        if let Some(window) = self.phase.window().filter(|window| window.fetched_epoch < 0) {
+            let is_useful = leader_epoch >= 0 && window.fetch_offset > 0;
+            self.copied.set_accepted_fetch(is_useful.then_some((window.fetch_offset, leader_epoch)));
         }
     }
 

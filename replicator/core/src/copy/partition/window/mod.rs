@@ -33,8 +33,6 @@ pub(super) struct Window {
     pub(super) fetch_offset: i64,
     /// Leader epoch of the last batch before `fetch_offset`.
     pub(super) fetched_epoch: i32,
-    /// The epoch of the last leader that has accepted `fetch_offset`, or -1. No batch before that offset has a later one.
-    pub(super) accepted_in_epoch: i32,
     pub(super) epoch_check: EpochCheck,
     pub(super) uncounted: Uncounted,
     pub(super) stretch: Stretch,
@@ -64,7 +62,6 @@ impl Window {
         Self {
             fetch_offset: position.source_offset,
             fetched_epoch: position.leader_epoch,
-            accepted_in_epoch: -1,
             epoch_check: EpochCheck::default(),
             uncounted,
             stretch: Stretch::starting_at(position),
@@ -81,7 +78,6 @@ impl Window {
 
     pub(super) fn fetch_from(&mut self, position: &Position) {
         (self.fetch_offset, self.fetched_epoch) = (position.source_offset, position.leader_epoch);
-        self.accepted_in_epoch = -1;
     }
 
     pub(super) fn holds_last_record(&self) -> bool {
