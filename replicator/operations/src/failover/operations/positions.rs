@@ -18,6 +18,7 @@ use strait_replicator_flow::partition_reader::first_in;
 use strait_wire::ids::Uuid;
 
 use super::deleted_topics::recreated_partitions;
+use super::late_batches::note_anonymous_batches;
 use super::lost_offsets;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
@@ -65,6 +66,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         settle::skip_outdated_refill(steps, repair, findings).await?;
     }
     if !opposite.flow.has_producer_id() {
+        note_anonymous_batches(opposite, findings).await?;
         let (id, offsets) =
             (leg.flow.id(), starts.iter().map(|(place, at)| (place.clone(), at.source_offset)).collect());
         let withdrawn =
