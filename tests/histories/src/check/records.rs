@@ -202,6 +202,19 @@ fn has_expired_on_the_way(facts: &Facts, written: &Written, site: Site) -> bool 
     })
 }
 
+/// Whether a report has warned of late batches for a cluster that has got this record twice.
+fn has_arrived_late(facts: &Facts, record: RecordId) -> bool {
+    let is_warned_of = |log: &&LogId| {
+        let warning = format!("unanswered batches. If one reaches {} after the move", log.site);
+        facts.notes.iter().any(|note| note.contains(&warning))
+    };
+    facts
+        .logs
+        .keys()
+        .filter(is_warned_of)
+        .any(|log| facts.ever_in(log).filter(|id| *id == record).count() > 1)
+}
+
 pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
     let mut seen = BTreeSet::new();
     let repeats = facts.logs.get(id)?.records().filter(|record| !seen.insert(*record));
@@ -212,7 +225,7 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> 
                 || may_have_copies(facts, id)
                 || has_expired_on_the_way(facts, written, id.site)
                 || named.contains(record) && id.site != written.log.site;
-            !is_excused && !is_repeat_announced(facts, id, &written.log)
+            !is_excused && !is_repeat_announced(facts, id, &written.log) && !has_arrived_late(facts, *record)
         })
         .collect();
     let first = facts.describe(*repeats.first()?);
@@ -285,7 +298,10 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
             || record.not_expected_at.contains(&id.site)
             || facts.records[older].is_optional
             || has_no_order(facts, id, (older, newer));
-        (facts.records[older].age_rank() < record.age_rank() && !is_excused).then(|| {
+        (facts.records[older].age_rank() < record.age_rank()
+            && !is_excused
+            && !has_arrived_late(facts, older))
+        .then(|| {
             let detail = format!(
                 "{id} ends with {}, although it has had the newer {}",
                 facts.describe(older),

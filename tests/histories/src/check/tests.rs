@@ -860,3 +860,21 @@ fn readiness_may_miss_all_topics_only_if_the_source_has_none() {
         assert_eq!(failure.is_some(), has_topic);
     }
 }
+
+#[test]
+fn a_warning_of_late_batches_excuses_only_the_records_that_its_cluster_got_twice() {
+    for (warned_at, log, expected) in [
+        (West, &[0, 1, 2, 0][..], None),
+        (Site::North, &[0, 1, 2, 0], Some(Symptom::DoubledRecord)),
+        (West, ALL, Some(Symptom::DoubledRecord)),
+    ] {
+        let mut facts = healthy(Topic::Orders);
+        set_log(&mut facts, West, 0, log);
+        set_log(&mut facts, East, 0, &[0, 1, 2, 0]);
+        facts
+            .notes
+            .insert(format!("stopped with unanswered batches. If one reaches {warned_at} after the move"));
+        let failure = records::doubled(&facts, &log_id(East, Topic::Orders), &[].into());
+        assert_eq!(failure.map(|failure| failure.symptom), expected, "{warned_at} {log:?}");
+    }
+}
