@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::{Direction, OperationState, Side};
+use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, PartitionAccount};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
@@ -78,6 +79,11 @@ impl Steps {
                 Some((place, short_end.into_iter().chain(position.lost_at_target()).min()?))
             }));
         drop(state);
+        // The flow has not run since its source was refilled, so its positions are those of the earlier logs.
+        for (place, damage) in self.pending_repair().ok().flatten().iter().flat_map(Repair::places) {
+            let until = intact_until.entry(place).or_insert(damage.lost_from);
+            *until = damage.lost_from.min(*until);
+        }
         if !kept_ends.is_empty() {
             let first_lost = self.offset_map(Direction::Forward).await?.next_copied(&kept_ends).await?;
             for end in kept_ends {
