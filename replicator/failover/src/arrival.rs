@@ -20,6 +20,8 @@ pub struct Arrival {
     pub was_counterpart_incomplete: bool,
     /// A filter has kept some of its records from that counterpart.
     pub is_filtered: bool,
+    /// Another path of flows has brought records of that counterpart to it, which no map of this pair has.
+    pub has_second_path: bool,
     /// Where it ends without the records that clients have written since they began to arrive.
     pub end: Option<i64>,
 }
@@ -38,7 +40,9 @@ impl Arrival {
     pub fn judged(self, landing: Landing, unread: Translated) -> Landing {
         match landing {
             Landing::At { offset, repeats: Repeats::Nothing | Repeats::Copies(_) }
-                if self.was_counterpart_incomplete || self.is_filtered && unread.exact().is_some() =>
+                if self.was_counterpart_incomplete
+                    || self.has_second_path
+                    || self.is_filtered && unread.exact().is_some() =>
             {
                 Landing::At { offset, repeats: Repeats::Unknown }
             }
@@ -101,6 +105,8 @@ mod tests {
                 at(expected)
             );
         }
+        let fed_twice = Arrival { has_second_path: true, ..Arrival::default() };
+        assert_eq!(fed_twice.judged(at(Repeats::Nothing), Translated::NotCopied), at(Repeats::Unknown));
         let filtered = Arrival { is_filtered: true, ..Arrival::default() };
         assert_eq!(filtered.judged(at(Repeats::Nothing), Translated::Exact(4)), at(Repeats::Unknown));
         assert_eq!(filtered.judged(at(Repeats::Nothing), Translated::NotYetCopied(4)), at(Repeats::Nothing));

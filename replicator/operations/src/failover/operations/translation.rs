@@ -11,6 +11,8 @@ use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
+use strait_replicator_core::state_record::Key;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use tokio::sync::OnceCell;
@@ -37,6 +39,8 @@ pub(super) struct Translation {
     recreated: BTreeSet<String>,
     /// Known once a promote has opened the target: producers may have written beyond it.
     opened_at: Option<SwitchPoint>,
+    /// The topics at the other side that get records of the side that clients leave through a third cluster.
+    second_paths: BTreeSet<String>,
     /// The move drops or exports the records that a failover has left unsent, so no group has to read them.
     pub(super) leaves_unsent_out: bool,
     /// The producers that have brought records of third clusters to the other side. No move leaves those out.
@@ -46,8 +50,10 @@ pub(super) struct Translation {
 impl Translation {
     pub(super) async fn open(steps: &Steps, direction: Direction) -> Result<Self, NotDone> {
         let is_back = direction == Direction::Back;
+        let out = steps.leg(direction).await?;
         Ok(Self {
-            out: steps.leg(direction).await?,
+            second_paths: second_paths(steps, &out).await?,
+            out,
             opposite: steps.leg(direction.opposite()).await?,
             out_map: steps.offset_map(direction).await?,
             opposite_map: steps.offset_map(direction.opposite()).await?,
@@ -89,6 +95,7 @@ impl Translation {
         let mut facts = Arrival::default();
         facts.lost_from = self.lost_from(&self.arrival(place));
         facts.is_counterpart_recreated = self.recreated.contains(&place.0);
+        facts.has_second_path = self.second_paths.contains(&self.arrival(place).0);
         facts.is_filtered = self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
         facts.was_counterpart_incomplete = self
             .switch_point
@@ -273,6 +280,23 @@ impl Translation {
             _ => originals,
         }))
     }
+}
+
+async fn second_paths(steps: &Steps, out: &Leg) -> Result<BTreeSet<String>, NotDone> {
+    let is_third = |other: &Flow| other.target == out.flow.target && other.source != out.flow.source;
+    if !steps.context.control.applied_flows().flows.iter().any(is_third) {
+        return Ok(BTreeSet::new());
+    }
+    let (source_id, state) = (out.source_id().await?, out.target_state().await?);
+    let fed = state.iter().filter_map(|(key, _)| match key {
+        Key::Feed { remote_topic, origin_cluster_id, source_cluster_id, .. }
+            if *origin_cluster_id == source_id && *source_cluster_id != source_id =>
+        {
+            Some(remote_topic.clone())
+        }
+        _ => None,
+    });
+    Ok(fed.collect())
 }
 
 async fn count_records(reader: &PartitionReader, range: &Range<i64>) -> Result<u64, NotDone> {
