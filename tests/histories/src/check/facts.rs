@@ -151,6 +151,8 @@ pub(crate) struct TopicFacts {
     pub(crate) reset_at: Option<Duration>,
     /// The permissions that are certain.
     pub(crate) rights: BTreeMap<User, Right>,
+    /// Those that have stayed at a cluster, because clients failed over before the topic was ever copied.
+    pub(crate) rights_left_behind: BTreeMap<(Site, User), Right>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -159,6 +161,12 @@ pub(crate) struct Right {
     pub(crate) changed_at: Duration,
     /// It was granted where the user already had it, after a failover that may have missed its revocation at the old side.
     pub(crate) is_invisible: bool,
+}
+
+impl Right {
+    pub(super) fn allows(&self, operation: i8) -> bool {
+        self.operations.contains(&operation) || self.operations.contains(&super::acl::ALL)
+    }
 }
 
 /// A group's progress in one topic.
@@ -336,6 +344,7 @@ impl Facts {
             copied_at: None,
             reset_at: None,
             rights: BTreeMap::new(),
+            rights_left_behind: BTreeMap::new(),
         };
         let flows = || setup.flows.iter();
         let circumstances = [
@@ -545,10 +554,14 @@ impl Facts {
     }
 
     /// A failover cannot bring the ACLs, offsets and deletions from just before it.
-    pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
+    pub(crate) fn forget_unsynced(&mut self, topic: Topic, left: Site) {
         let calm = self.calm;
-        let state = &self.topics[&topic];
-        self.has_missed_topic |= state.changed_at.is_some() && state.copied_at.is_none();
+        let state = self.topic(topic);
+        if state.changed_at.is_some() && state.copied_at.is_none() {
+            let rights = state.rights.iter().map(|(user, right)| ((left, *user), *right));
+            state.rights_left_behind.extend(rights);
+            self.has_missed_topic = true;
+        }
         self.topic(topic).deleted.take_if(|(_, at)| !calm.has_synced(*at));
         self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
         self.forget_unsynced_offsets(topic);

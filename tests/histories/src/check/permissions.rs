@@ -57,9 +57,11 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
             for (operation, verb) in
                 [(acl::WRITE, "write to"), (acl::READ, "read"), (acl::DELETE, "delete from")]
             {
-                let was_allowed =
-                    right.operations.contains(&operation) || right.operations.contains(&acl::ALL);
-                if is_allowed(facts, site, user, &name, operation) != was_allowed {
+                let (was_allowed, is_allowed) =
+                    (right.allows(operation), is_allowed(facts, site, user, &name, operation));
+                let has_stayed =
+                    state.rights_left_behind.get(&(site, user)).is_some_and(|right| right.allows(operation));
+                if is_allowed != was_allowed && !(is_allowed && has_stayed) {
                     let change = if was_allowed { "may no longer" } else { "may now" };
                     failures.push(Failure::new(
                         Symptom::PermissionsChanged,

@@ -878,3 +878,16 @@ fn a_warning_of_late_batches_excuses_only_the_records_that_its_cluster_got_twice
         assert_eq!(failure.map(|failure| failure.symptom), expected, "{warned_at} {log:?}");
     }
 }
+
+#[test]
+fn a_right_may_outlast_a_stay_only_where_a_failover_has_left_its_uncopied_topic_behind() {
+    for (copied_at, expected) in [(None, None), (Some(Duration::ZERO), Some(Symptom::PermissionsChanged))] {
+        let mut facts = healthy(Topic::Orders);
+        facts.topic(Topic::Orders).copied_at = copied_at;
+        facts.set_right(Topic::Orders, User::App, &[acl::WRITE], Duration::ZERO);
+        allow_writes(&mut facts, East, acl::ALLOW);
+        facts.forget_unsynced(Topic::Orders, East);
+        facts.set_right(Topic::Orders, User::App, &[], Duration::ZERO);
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{copied_at:?}");
+    }
+}

@@ -423,11 +423,11 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
             if site == flow.source {
                 state.visited.remove(&flow.target);
             }
-            state.producers_at = site;
+            let left = std::mem::replace(&mut state.producers_at, site);
             state.visited.insert(site);
             facts.stay += 1;
             if asked.operation == Operation::Failover {
-                facts.forget_unsynced(topic);
+                facts.forget_unsynced(topic, left);
             }
             if site == flow.target && site != Site::East && facts.setup.flow(flow).is_some() {
                 facts.arrived_by.entry(site).or_insert(flow);
