@@ -181,7 +181,7 @@ pub(crate) struct Reader {
     pub(crate) resumed_at: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
-    /// The records that existed when a report said that the group was not moved.
+    /// The records that existed when a report said that the group was not moved, or that its cluster lacked when it arrived there.
     pub(crate) may_miss: BTreeSet<RecordId>,
     /// The offsets between the end of each log and the group's commit, when a report said that the group could not be rewound.
     pub(crate) not_rewound: BTreeMap<LogId, std::ops::Range<i64>>,
@@ -463,6 +463,21 @@ impl Facts {
             .filter(|((_, of), _)| *of == topic)
             .for_each(|(_, reader)| reader.committed = None);
         self.stay += 1;
+    }
+
+    /// Groups arrive at a cluster of a two-way pair, which cannot give them the records of its own that it has lost for good.
+    pub(crate) fn excuse_unrestored(&mut self, topic: Topic, site: Site) {
+        if !self.notes.iter().any(|gap| gap.starts_with("Strait does not restore lost records between")) {
+            return;
+        }
+        let lost = self.records.iter().enumerate().filter(|(id, record)| {
+            let is_kept = self.logs.get(&record.log).is_some_and(|log| log.records().any(|kept| kept == *id));
+            record.log.site == site && record.destroyed_at.contains(&site) && !is_kept
+        });
+        let lost = BTreeSet::from_iter(lost.map(|(id, _)| id));
+        for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
+            reader.may_miss.extend(&lost);
+        }
     }
 
     /// A damaged cluster may hold an outdated offset of a group that a report names as not moved, or as not rewound.

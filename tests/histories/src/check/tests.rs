@@ -891,3 +891,19 @@ fn a_right_may_outlast_a_stay_only_where_a_failover_has_left_its_uncopied_topic_
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{copied_at:?}");
     }
 }
+
+#[test]
+fn an_arriving_group_may_miss_only_the_lost_records_that_a_report_says_are_not_restored() {
+    for (is_reported, site, expected) in [(true, East, &[2][..]), (false, East, &[]), (true, West, &[])] {
+        let mut facts = healthy(Topic::Orders);
+        facts.each_record(None, |record| record.destroyed_at.extend([East, West]));
+        set_log(&mut facts, East, 0, &[0, 1]);
+        facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        facts
+            .notes
+            .extend(is_reported.then(|| "Strait does not restore lost records between clusters".to_owned()));
+        facts.excuse_unrestored(Topic::Orders, site);
+        let may_miss = &facts.readers[&(Group::Billing, Topic::Orders)].may_miss;
+        assert_eq!(Vec::from_iter(may_miss.iter().copied()), expected, "{is_reported} {site}");
+    }
+}

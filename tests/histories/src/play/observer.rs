@@ -411,9 +411,12 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
         {
             facts.forget_unsynced_offsets(topic);
         }
+        let consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
+        if consumers_at != facts.topics[&topic].consumers_at {
+            facts.excuse_unrestored(topic, consumers_at);
+        }
         let state = facts.topic(topic);
         state.is_closed = active.cluster.is_none();
-        let consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
         if consumers_at != state.consumers_at {
             state.failed_over_from = (asked.operation == Operation::Failover).then_some(state.consumers_at);
             state.consumers_at = consumers_at;
