@@ -115,10 +115,13 @@ impl LossRules<'_> {
         }
         let (fetched_epoch, compared_epoch) =
             (self.replicator.fetched_epoch(), self.replicator.compared_epoch(leader_epoch));
-        self.replicator.set_accepting_epoch(-1);
+        // After a truncation, the accepting epoch stays until the position moves, so that a restart finds the truncation again.
         let (offset, leader_epoch, kind) = match epoch_end {
             // The epoch of the last leader may have had no records, in which case its followers have never learned it.
-            Some(end) if end.end_offset >= fetch_offset && fetched_epoch < 0 => return Vec::new(),
+            Some(end) if end.end_offset >= fetch_offset && fetched_epoch < 0 => {
+                self.replicator.set_accepting_epoch(-1);
+                return Vec::new();
+            }
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
             Some(end) if end.end_offset >= fetch_offset => {
                 let kind = TruncationKind::ReplacedEarlier;
@@ -151,7 +154,6 @@ impl LossRules<'_> {
 
     /// The source rejected a fetch, and had only another flow's padding from the fetch offset to `log_start`. Nothing is lost.
     pub fn on_padding_deleted(&mut self, log_start: i64) -> Vec<LossAction> {
-        self.replicator.set_accepting_epoch(-1);
         self.jump_to_log_start(log_start, false)
     }
 

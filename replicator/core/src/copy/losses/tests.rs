@@ -99,8 +99,13 @@ fn a_position_without_an_epoch_is_compared_once_when_the_leader_changes() {
         partition.replicator.set_accepting_epoch(1);
         assert_eq!([1, 2].map(|leader_epoch| partition.replicator.compared_epoch(leader_epoch)), [-1, 1]);
         partition.truncate(end_offset, 110);
+        let is_kept = partition.replicator.position().accepted_fetch.is_some();
+        assert_eq!(is_kept, end_offset < 100, "a restart must find the truncation again");
         assert_eq!(partition.poll(), expected, "{end_offset}");
-        assert_eq!(partition.position(), end_offset);
+        assert_eq!(
+            (partition.position(), partition.replicator.position().accepted_fetch),
+            (end_offset, None)
+        );
     }
 }
 

@@ -234,6 +234,7 @@ impl PartitionReplicator {
     pub(crate) fn forget_truncation(&mut self) {
         self.history.forget_truncation();
         self.copied.note_source_truncation(None);
+        self.copied.set_accepted_fetch(None);
         if let Some(window) = self.phase.window_mut() {
             window.fetch_from(&self.copied.position);
         }
