@@ -135,6 +135,7 @@ impl Steps {
         }
         if self.asked.kind == OperationKind::Failover {
             self.note_stopped_partitions(findings);
+            self.remember_copied_ends()?;
             if !self.asked.flow_ran && self.context.control.role(&flow.reversed().id()).has_unsent {
                 let Flow { source, target, .. } = &flow;
                 findings.note(format!(

@@ -1,7 +1,7 @@
 //! What the steps of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::PoisonError;
+use std::sync::{OnceLock, PoisonError};
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
@@ -19,7 +19,7 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, application_topics, remote_set, selection_of};
+use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
@@ -41,6 +41,8 @@ pub(super) struct Steps {
     pub(super) last_acl_sync: OnceCell<()>,
     /// Set once the reverse flow has got its positions. Those that it still lacks then are no reason to stop it again.
     pub(super) reverse_prepared: OnceCell<()>,
+    /// Where the flow's copy of each remote partition ended when a failover began. A held flow no longer shows that.
+    pub(super) copied_before_hold: OnceLock<BTreeMap<Place, Option<i64>>>,
     /// Since when a jump has had only partitions left that take no markers.
     pub(super) jump_stuck_since: Mutex<Option<Instant>>,
     /// Where an export continues after a failed attempt.
@@ -62,6 +64,7 @@ impl Steps {
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
             reverse_prepared: OnceCell::new(),
+            copied_before_hold: OnceLock::new(),
             jump_stuck_since: Mutex::default(),
             exported_until: Mutex::default(),
             liveness: OwnerLiveness::default(),

@@ -98,6 +98,16 @@ impl Steps {
         self.store(SWITCH_POINT, &point).await
     }
 
+    /// Keeps the ends of the moving remote partitions that the flow's status has at the first call.
+    pub(super) fn remember_copied_ends(&self) -> Result<&BTreeMap<Place, Option<i64>>, NotDone> {
+        let selection = selection_of(&self.flow()?)?;
+        Ok(self.copied_before_hold.get_or_init(|| {
+            let copied = self.context.status.flow(&self.id).into_iter().flat_map(|status| status.partitions);
+            let moving = copied.filter(|one| selection.moves(&one.topic));
+            moving.map(|one| ((one.remote_topic, one.partition), one.target_offset)).collect()
+        }))
+    }
+
     /// A flow notices that its target has lost records only when it next writes there, and a failover does not wait for that.
     async fn note_short_ends(
         &self,
@@ -108,7 +118,7 @@ impl Steps {
         let (flow, target) = (self.flow()?, self.cluster(Side::Target).await?);
         let (selection, known) = (selection_of(&flow)?, self.state(&flow.target));
         let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
-        let stored = Offsets::from_iter(newest_positions(&state, &self.id).filter_map(
+        let mut copied_until = Offsets::from_iter(newest_positions(&state, &self.id).filter_map(
             |((topic, partition), position)| {
                 let remote = selection.policy.remote_topic(flow.name_of_source(), &topic);
                 let is_current = selection.moves(&topic)
@@ -116,14 +126,12 @@ impl Steps {
                 is_current.then_some(((remote, partition), position.target_offset))
             },
         ));
-        let copied = self.context.status.flow(&self.id).into_iter().flat_map(|status| status.partitions);
-        let copied = copied.filter(|one| selection.moves(&one.topic));
-        let copied =
-            BTreeMap::from_iter(copied.map(|one| ((one.remote_topic, one.partition), one.target_offset)));
         // A target that has lost the positions too is compared with what the flow remembers.
-        let remembered = copied.iter().filter_map(|(place, offset)| Some((place.clone(), (*offset)?)));
-        let mut copied_until = Offsets::from_iter(remembered);
-        copied_until.extend(stored);
+        let copied = self.remember_copied_ends()?;
+        for (place, remembered) in copied.iter().filter_map(|(place, end)| Some((place, (*end)?))) {
+            let until = copied_until.entry(place.clone()).or_default();
+            *until = remembered.max(*until);
+        }
         let (mut lacking, metadata) = (point.note_short_ends(ends, &copied_until), target.metadata().await);
         let missing = copied_until.keys().filter(|(topic, _)| !metadata.topics.contains_key(topic));
         let missing =
