@@ -80,7 +80,7 @@ impl Steps {
             }));
         drop(state);
         // The flow has not run since its source was refilled, so its positions are those of the earlier logs.
-        for (place, damage) in self.pending_repair().ok().flatten().iter().flat_map(Repair::places) {
+        for (place, damage) in self.pending_repair()?.iter().flat_map(Repair::places) {
             let until = intact_until.entry(place).or_insert(damage.lost_from);
             *until = damage.lost_from.min(*until);
         }
