@@ -873,7 +873,7 @@ fn a_warning_of_late_batches_excuses_only_the_records_that_its_cluster_got_twice
         set_log(&mut facts, East, 0, &[0, 1, 2, 0]);
         facts
             .notes
-            .insert(format!("stopped with unanswered batches. If one reaches {warned_at} after the move"));
+            .insert(format!("may have left unanswered batches. If one reaches {warned_at} after the move"));
         let failure = records::doubled(&facts, &log_id(East, Topic::Orders), &[].into());
         assert_eq!(failure.map(|failure| failure.symptom), expected, "{warned_at} {log:?}");
     }

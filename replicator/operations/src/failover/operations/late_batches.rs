@@ -27,7 +27,7 @@ pub(super) async fn note_anonymous_batches(leg: &Leg, findings: &mut Findings) -
     if !has_stopped_cleanly(leg).await? {
         let (id, source, target) = (leg.flow.id(), &leg.flow.source, &leg.flow.target);
         findings.note(format!(
-            "{id} has `delivery = \"at_least_once\"`, and stopped with unanswered batches. If one reaches {target} after the move, \
+            "{id} has `delivery = \"at_least_once\"`, and may have left unanswered batches. If one reaches {target} after the move, \
              its records follow newer ones there, and are copied to {source} again"
         ));
     }
