@@ -296,6 +296,8 @@ pub(crate) struct Facts {
     pub(crate) refused_commits: Vec<(Site, Option<Topic>, SystemTime)>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
+    /// The clusters of two-way pairs about which a report has said that their lost records are not restored.
+    unrestored: BTreeSet<Site>,
     /// The logs from which records were deleted before Strait had had time to look at them.
     pub(super) hastily_deleted: BTreeSet<LogId>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
@@ -388,6 +390,7 @@ impl Facts {
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
             notes: BTreeSet::new(),
+            unrestored: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
@@ -444,7 +447,9 @@ impl Facts {
         operations: &'static [i8],
         changed_at: Duration,
     ) {
-        self.topic(topic).rights.insert(user, Right { operations, changed_at, is_invisible: false });
+        let state = self.topic(topic);
+        state.rights.insert(user, Right { operations, changed_at, is_invisible: false });
+        state.rights_left_behind.remove(&(state.producers_at, user));
     }
 
     pub(crate) fn note_created(&mut self, topic: Topic, now: Duration) {
@@ -465,9 +470,19 @@ impl Facts {
         self.stay += 1;
     }
 
+    /// Takes in the gaps and the other notes of a report of this flow.
+    pub(crate) fn note_report(&mut self, flow: Pair, notes: impl IntoIterator<Item = String>) {
+        for note in notes {
+            if note.starts_with("Strait does not restore lost records between") {
+                self.unrestored.insert(flow.source);
+            }
+            self.notes.insert(note);
+        }
+    }
+
     /// Groups arrive at a cluster of a two-way pair, which cannot give them the records of its own that it has lost for good.
     pub(crate) fn excuse_unrestored(&mut self, topic: Topic, site: Site) {
-        if !self.notes.iter().any(|gap| gap.starts_with("Strait does not restore lost records between")) {
+        if !self.unrestored.contains(&site) {
             return;
         }
         let lost = self.records.iter().enumerate().filter(|(id, record)| {

@@ -881,29 +881,33 @@ fn a_warning_of_late_batches_excuses_only_the_records_that_its_cluster_got_twice
 
 #[test]
 fn a_right_may_outlast_a_stay_only_where_a_failover_has_left_its_uncopied_topic_behind() {
-    for (copied_at, expected) in [(None, None), (Some(Duration::ZERO), Some(Symptom::PermissionsChanged))] {
+    let changed = Some(Symptom::PermissionsChanged);
+    for (copied_at, revoked_at, expected) in
+        [(None, West, None), (None, East, changed), (Some(Duration::ZERO), West, changed)]
+    {
         let mut facts = healthy(Topic::Orders);
         facts.topic(Topic::Orders).copied_at = copied_at;
         facts.set_right(Topic::Orders, User::App, &[acl::WRITE], Duration::ZERO);
         allow_writes(&mut facts, East, acl::ALLOW);
         facts.forget_unsynced(Topic::Orders, East);
+        facts.topic(Topic::Orders).producers_at = revoked_at;
         facts.set_right(Topic::Orders, User::App, &[], Duration::ZERO);
-        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{copied_at:?}");
+        facts.topic(Topic::Orders).producers_at = East;
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{copied_at:?} {revoked_at}");
     }
 }
 
 #[test]
 fn an_arriving_group_may_miss_only_the_lost_records_that_a_report_says_are_not_restored() {
-    for (is_reported, site, expected) in [(true, East, &[2][..]), (false, East, &[]), (true, West, &[])] {
+    for (source, site, expected) in [(East, East, &[2][..]), (West, East, &[]), (West, West, &[])] {
         let mut facts = healthy(Topic::Orders);
         facts.each_record(None, |record| record.destroyed_at.extend([East, West]));
         set_log(&mut facts, East, 0, &[0, 1]);
         facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
-        facts
-            .notes
-            .extend(is_reported.then(|| "Strait does not restore lost records between clusters".to_owned()));
+        let flow = Pair { source, target: if source == East { West } else { East } };
+        facts.note_report(flow, ["Strait does not restore lost records between clusters".to_owned()]);
         facts.excuse_unrestored(Topic::Orders, site);
         let may_miss = &facts.readers[&(Group::Billing, Topic::Orders)].may_miss;
-        assert_eq!(Vec::from_iter(may_miss.iter().copied()), expected, "{is_reported} {site}");
+        assert_eq!(Vec::from_iter(may_miss.iter().copied()), expected, "{source} {site}");
     }
 }

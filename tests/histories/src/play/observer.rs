@@ -212,7 +212,7 @@ impl Observer {
             }
         }
         let facts = &mut *facts.borrow_mut();
-        facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
+        facts.note_report(flow, report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         facts
             .passed_by_groups
@@ -283,7 +283,7 @@ fn note_reverse(facts: &mut Facts, flow: Pair, Report { operation, findings, .. 
         && operation.state == "done";
     if is_reverse {
         facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-        facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
+        facts.note_report(flow, findings.gaps.into_iter().chain(findings.not_covered));
     }
     is_reverse
 }
