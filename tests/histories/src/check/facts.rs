@@ -318,6 +318,8 @@ pub(crate) struct Facts {
     pub(crate) aware_of_moves: BTreeSet<Site>,
     /// The same at the time of each cluster's last snapshot.
     pub(crate) aware_in_snapshot: BTreeSet<Site>,
+    /// All daemons have ended, and none has since run beside one of those clusters.
+    pub(crate) have_daemons_forgotten_moves: bool,
     /// The clusters that have rightly caused a warning of a split brain without a planned stray write: after clients had left, a producer
     /// has aborted a transaction there, or one that outlasted a failover has written there.
     pub(crate) late_writes_at: BTreeSet<Site>,
@@ -402,6 +404,7 @@ impl Facts {
             rebuilt: BTreeSet::new(),
             wiped: BTreeSet::new(),
             aware_of_moves: BTreeSet::new(),
+            have_daemons_forgotten_moves: false,
             aware_in_snapshot: BTreeSet::new(),
             late_writes_at: BTreeSet::new(),
             has_warned_of_split_brain: false,
@@ -513,6 +516,15 @@ impl Facts {
                     Some((log.clone(), end..*committed))
                 }));
             }
+        }
+    }
+
+    /// Daemons learn of moves from the running clusters that store them, and pass them on to the others.
+    pub(crate) fn spread_moves(&mut self, has_daemon: bool, running: &BTreeSet<Site>) {
+        let is_unreadable = !self.aware_of_moves.is_empty() && self.aware_of_moves.is_disjoint(running);
+        self.have_daemons_forgotten_moves = !has_daemon || self.have_daemons_forgotten_moves && is_unreadable;
+        if !self.have_daemons_forgotten_moves && self.has(Circumstance::Move) {
+            self.aware_of_moves.extend(running);
         }
     }
 

@@ -911,3 +911,19 @@ fn an_arriving_group_may_miss_only_the_lost_records_that_a_report_says_are_not_r
         assert_eq!(Vec::from_iter(may_miss.iter().copied()), expected, "{source} {site}");
     }
 }
+
+#[test]
+fn a_restarted_daemon_passes_on_a_move_only_after_it_could_read_it() {
+    for (is_restarted, running, aware) in [
+        (false, &[East][..], &[East, West][..]),
+        (true, &[East], &[West]),
+        (true, &[East, West], &[East, West]),
+    ] {
+        let mut facts = healthy(Topic::Orders);
+        facts.circumstances.insert(Circumstance::Move);
+        facts.spread_moves(true, &[West].into());
+        facts.spread_moves(!is_restarted, &[].into());
+        facts.spread_moves(true, &running.iter().copied().collect());
+        assert_eq!(Vec::from_iter(facts.aware_of_moves), aware, "{is_restarted} {running:?}");
+    }
+}

@@ -100,7 +100,8 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
             } else {
                 facts.aware_of_moves.insert(site);
             }
-            if facts.aware_of_moves.is_empty() && !stage.world.has_living_daemon() {
+            let is_remembered = stage.world.has_living_daemon() && !facts.have_daemons_forgotten_moves;
+            if facts.aware_of_moves.is_empty() && !is_remembered {
                 facts.forget_moves();
             }
         }

@@ -95,6 +95,7 @@ impl Observer {
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
         );
         facts.circumstances.insert(Circumstance::Move);
+        facts.have_daemons_forgotten_moves = false;
         if asked.operation == Operation::Failover {
             facts.circumstances.insert(Circumstance::Failover);
             // The records that the source has accepted until now count as unsent.

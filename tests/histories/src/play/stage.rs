@@ -173,9 +173,8 @@ impl Stage {
         let now = self.now();
         let mut failures = self.observer.look(&self.world, &self.shared_facts, now).await?;
         self.note_calm();
-        if self.world.has_living_daemon() && self.facts().has(Circumstance::Move) {
-            self.facts().aware_of_moves.extend(self.world.admins().keys());
-        }
+        self.facts()
+            .spread_moves(self.world.has_living_daemon(), &self.world.admins().keys().copied().collect());
         self.facts().schemas.at = self
             .world
             .registries
