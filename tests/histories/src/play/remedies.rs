@@ -211,11 +211,12 @@ impl Remedies {
     async fn add_partitions(&mut self, stage: &mut Stage) -> Result<bool> {
         let flows = stage.facts().status.flows.clone();
         for (_, flow) in flows {
-            let words = flow
-                .last_error
-                .as_deref()
-                .and_then(|error| quoted_command(error, "strait tools topic alter "))
-                .unwrap_or_default();
+            let Some(mut advice) = flow.last_error.clone() else { continue };
+            // The last error names a topic that is not copied only if nothing else is wrong.
+            if !flow.errors.is_empty() {
+                advice = problems_of(stage, flow.pair()).await;
+            }
+            let words = quoted_command(&advice, "strait tools topic alter ").unwrap_or_default();
             if let [topic, "--partitions", total, ..] = words[..]
                 && let Some(admin) = stage.world.admin(flow.target).cloned()
                 && self.attempt(format!("{} {topic} {total}", flow.target)) == Some(false)
@@ -384,6 +385,14 @@ impl Remedies {
         }
         Ok(false)
     }
+}
+
+/// What `strait status` says about the problems of a flow.
+async fn problems_of(stage: &mut Stage, flow: Pair) -> String {
+    let health = stage.call(Method::GET, "health", Value::Null).await.unwrap_or_default();
+    let sets = health["topic_sets"].as_array().into_iter().flatten();
+    let problems = sets.filter_map(|set| set["problems"].as_array()).flatten();
+    problems.filter(|one| one["flow"] == flow.to_string()).filter_map(|one| one["message"].as_str()).collect()
 }
 
 async fn abort_open_transactions(admin: &Cluster, place: TopicPartition) -> Result<()> {
