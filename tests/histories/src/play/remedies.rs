@@ -190,16 +190,14 @@ impl Remedies {
         let refusal = Some(self.refusal.clone())
             .filter(|_| ["failed; drain", "failed; run_reverse"].iter().any(|end| summary.starts_with(end)));
         let mut texts = [&summary].into_iter().chain(&details).chain(&refusal);
-        let words =
-            texts.clone().find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
-        let Some((flow, settings)) = words.split_first() else { return false };
+        let mut commands = texts.clone().filter_map(|text| quoted_command(text, "strait flow update "));
+        let untried = commands.find(|words| {
+            words.len() > 1
+                && words[1..].iter().all(|setting| setting.contains('='))
+                && self.attempt(words.join(" ")) == Some(false)
+        });
+        let Some([flow, settings @ ..]) = untried.as_deref() else { return false };
         let settings = Vec::from_iter(settings.iter().filter_map(|setting| setting.split_once('=')));
-        if settings.is_empty()
-            || settings.len() + 1 < words.len()
-            || self.attempt(words.join(" ")) != Some(false)
-        {
-            return false;
-        }
         if texts.any(|text| text.contains("remove `offsets` from `topic_settings`")) {
             remove_offsets_from_tables(stage, flow).await;
         }
