@@ -15,7 +15,9 @@ use strait_wire::batch::Record;
 
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, has_topic, named, read_each, read_from, starts_at};
+use super::progress::{
+    Leg, Offsets, Place, READ_AT_ONCE, has_topic, listed, named, read_each, read_from, starts_at,
+};
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches, waiting};
 
@@ -93,6 +95,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         steps.change_role(&leg.flow, |role| role.unsent_records = findings.unsent_records()).await?;
     }
     steps.check_jump(leg, &steps.switch_point()?, findings);
+    note_deselected(steps, leg, &topics, findings).await?;
 
     let (source, target) = (&leg.flow.source, &leg.flow.target);
     let Some(repair) = repair else {
@@ -108,6 +111,29 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
+}
+
+/// A topic that was taken out of the flow after a failover may have unsent records too.
+async fn note_deselected(
+    steps: &Steps,
+    leg: &Leg,
+    counted: &[String],
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let point = steps.switch_point()?;
+    let counted = BTreeSet::from_iter(counted.iter().map(|topic| leg.remote_topic(topic)));
+    if !point.is_unplanned || point.ends.keys().all(|topic| counted.contains(topic)) {
+        return Ok(());
+    }
+    let mut deselected = steps.deselected_topics(&steps.leg(Direction::Back).await?)?;
+    deselected.retain(|topic| !counted.contains(topic));
+    if !deselected.is_empty() {
+        findings.note(format!(
+            "Strait has not counted the unsent records of remote topics that the flow no longer selects: {}",
+            listed(&deselected)
+        ));
+    }
+    Ok(())
 }
 
 /// Counts the records of other topics that have failed over along this way back, if no reverse has followed.
