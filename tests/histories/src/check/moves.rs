@@ -137,7 +137,17 @@ impl BeforeMove {
         }
         // A late batch may have brought some of them since, and a ledger may have named others.
         let (copied, named) = (facts.ever_copied(), facts.named_records());
-        let counted = self.unsent.iter().filter(|id| !copied.contains(id) && !named.contains(id)).count();
+        let is_uncounted = |topic: Topic| {
+            let names_it = |note: &String| {
+                note.starts_with("Strait has not counted the unsent records")
+                    && note.contains(&topic.to_string())
+            };
+            facts.topics[&topic].is_deselected && report.findings.not_covered.iter().any(names_it)
+        };
+        let is_left_out = |id: &&RecordId| {
+            !copied.contains(id) && !named.contains(id) && !is_uncounted(facts.records[**id].topic)
+        };
+        let counted = self.unsent.iter().filter(is_left_out).count();
         (counted > 0).then(|| {
             let detail = format!(
                 "the {} counts {reported} unsent records, and leaves out {counted}; it ended as {}",

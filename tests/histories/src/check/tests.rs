@@ -927,3 +927,22 @@ fn a_restarted_daemon_passes_on_a_move_only_after_it_could_read_it() {
         assert_eq!(Vec::from_iter(facts.aware_of_moves), aware, "{is_restarted} {running:?}");
     }
 }
+
+#[test]
+fn a_count_may_leave_out_a_topic_only_if_it_has_left_the_flow_and_the_report_says_so() {
+    for (is_deselected, named, is_wrong) in
+        [(true, "orders", false), (true, "events", true), (false, "orders", true)]
+    {
+        let mut facts = copied(Topic::Orders, &[0]);
+        move_clients(&mut facts, Topic::Orders);
+        facts.topic(Topic::Orders).is_deselected = is_deselected;
+        let before = BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW));
+        let operation =
+            json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
+        let notes = [format!("Strait has not counted the unsent records of remote topics: {named}")];
+        let findings = json!({ "unsent": [], "not_covered": notes });
+        let report = json!({ "result": "passed", "operation": operation, "findings": findings });
+        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
+        assert_eq!(!failures.is_empty(), is_wrong, "{is_deselected} {named}");
+    }
+}
