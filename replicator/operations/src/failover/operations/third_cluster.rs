@@ -151,8 +151,10 @@ impl<'a> Surroundings<'a> {
             .find(|(flow, _)| flow.source == self.destination)
             .filter(|_| there.links().len() > 2);
         let originals = match opposite {
-            Some((flow, _)) => self.copied_here(flow).await,
-            None => CopiedTopics::new(),
+            Some((flow, _)) if self.is_two_way() => {
+                remote_names(flow, &Vec::from_iter(&there.copied_away().await))
+            }
+            _ => CopiedTopics::new(),
         };
         let mut arriving = Vec::from_iter(
             copied
@@ -160,7 +162,7 @@ impl<'a> Surroundings<'a> {
                 .filter(|(topic, _)| moving.contains(topic))
                 .flat_map(|(topic, remote)| [remote].into_iter().chain(self.is_two_way().then_some(topic))),
         );
-        arriving.extend(originals.keys().filter(|_| self.is_two_way()));
+        arriving.extend(originals.keys());
         let mut found = there.elsewhere(arriving).await;
         found.retain(|one| one.have_left);
         found
@@ -229,7 +231,7 @@ impl<'a> Surroundings<'a> {
     async fn names(&self, flow: &Flow, topics: &[&String]) -> BTreeMap<String, String> {
         if flow.target == self.origin {
             let mut names = BTreeMap::from_iter(
-                self.copied_here(flow).await.into_iter().map(|(topic, remote)| (remote, topic)),
+                self.copied_by(flow).await.into_iter().map(|(topic, remote)| (remote, topic)),
             );
             // A flow that a move holds shows no topics, but its reverse flow selects them.
             let (context, id) = (&self.operations.context, flow.reversed().id());
@@ -241,10 +243,17 @@ impl<'a> Surroundings<'a> {
         remote_names(flow, topics)
     }
 
-    /// If the origin does not answer, the flow's status still has the topics that this daemon was copying.
-    async fn copied_here(&self, flow: &Flow) -> CopiedTopics {
+    /// The topics that any flow has copied from the origin. One that the origin has lost is known only to the targets that answer.
+    async fn copied_away(&self) -> BTreeSet<String> {
+        let outbound = self.configured.iter().filter(|flow| flow.source == self.origin);
+        let copied = join_all(Vec::from_iter(outbound.map(|flow| self.copied_by(flow)))).await;
+        copied.into_iter().flat_map(CopiedTopics::into_keys).collect()
+    }
+
+    /// If the flow's target does not answer, its status still has the topics that this daemon was copying.
+    async fn copied_by(&self, flow: &Flow) -> CopiedTopics {
         let context = &self.operations.context;
-        if !context.is_away(self.origin)
+        if !context.is_away(&flow.target)
             && let Ok(Ok(copied)) = timeout(ANSWER_LIMIT, self.operations.copied_topics(flow)).await
         {
             return copied;
