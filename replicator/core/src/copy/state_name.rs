@@ -34,6 +34,14 @@ pub enum StateName {
 }
 
 impl StateName {
+    /// Whether a partition in this state copies nothing until a person has decided how it continues.
+    pub fn has_stopped(self) -> bool {
+        matches!(
+            self,
+            Self::RetentionGap | Self::Recreated | Self::Truncated | Self::Diverged | Self::Refused
+        )
+    }
+
     pub fn as_str(self) -> &'static str {
         self.into()
     }

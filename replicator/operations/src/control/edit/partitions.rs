@@ -97,9 +97,13 @@ impl Control {
             .iter()
             .map(|(partition, asked)| change_of((topic, *partition), position(*partition), *asked));
         let changes: Vec<PartitionChange> = changes.collect();
-        let is_running =
-            status.partitions.iter().all(|one| one.topic != topic || one.state == StateName::Running);
-        if is_running && changes.iter().any(|change| change.copied_again > 0) {
+        // A reset is the remedy for a partition that has stopped. A flow that has only just been held shows no position.
+        let has_stopped = status.partitions.iter().any(|one| one.topic == topic && one.state.has_stopped());
+        let may_repeat = changes.iter().zip(&ranges).any(|(change, (_, asked))| {
+            change.copied_again > 0
+                || change.from_offset.is_none() && matches!(asked, Asked::Reset { is_latest: false, .. })
+        });
+        if may_repeat && !has_stopped {
             self.check_repeatable(&source, &flow, topic).await?;
         }
         if how.dry_run {

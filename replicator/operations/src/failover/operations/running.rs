@@ -42,15 +42,6 @@ const COPYING: [StateName; 6] = [
     StateName::BlockedByTransaction,
 ];
 
-/// The states of a partition that waits for a person.
-const STOPPED: [StateName; 5] = [
-    StateName::RetentionGap,
-    StateName::Recreated,
-    StateName::Truncated,
-    StateName::Diverged,
-    StateName::Refused,
-];
-
 impl Steps {
     /// Stops copying the operation's topics from the source.
     pub(super) async fn stop_forward(&self) -> Tried {
@@ -457,7 +448,7 @@ impl Steps {
             })
         };
         self.context.status.summary(id).is_some_and(|status| {
-            STOPPED.contains(&status.state)
+            status.state.has_stopped()
                 && (status.errors.iter().any(|error| error.subject == Subject::Partition) || has_diverged())
         })
     }
