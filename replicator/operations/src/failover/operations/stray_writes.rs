@@ -36,6 +36,7 @@ pub(super) struct StrayWrites(Arc<Mutex<BTreeMap<String, (i64, i64)>>>);
 /// What is known about the source of one flow.
 struct Watch {
     since_ms: i64,
+    term: u64,
     steps: Steps,
     producers: KnownState,
     /// The looks at a large flow are further apart.
@@ -76,13 +77,17 @@ impl StrayWrites {
                     Some(promote) => promote.others_at_target(),
                     None => record.at_target(),
                 };
+                // A new watch begins at a timestamp, and so misses records with older ones. One therefore outlasts an aborted failback.
+                let known = before
+                    .remove(&id)
+                    .filter(|watch| watch.since_ms == record.since_ms || watch.term == record.term);
                 if topics == TopicSet::NONE {
+                    watches.extend(known.filter(|_| record.writes.is_none()).map(|watch| (id, watch)));
                     continue;
                 }
-                let known = before.remove(&id).filter(|watch| {
-                    watch.since_ms == record.since_ms && watch.steps.asked.moving() == topics
-                });
+                let known = known.filter(|watch| watch.steps.asked.moving() == topics);
                 let mut watch = known.unwrap_or_else(|| Watch::new(context, &record, &topics));
+                (watch.since_ms, watch.term) = (record.since_ms, record.term);
                 if Instant::now() < watch.due {
                     watches.insert(id, watch);
                     continue;
@@ -133,6 +138,7 @@ impl Watch {
         let steps = Steps::watching(context.clone(), &record.flow(), topics);
         Self {
             since_ms: record.since_ms,
+            term: record.term,
             steps,
             producers: KnownState::of_producers(),
             due: Instant::now(),
