@@ -1,6 +1,6 @@
 //! Compacted topics: each side may have removed other records, but both must have the last value of each key.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use bytes::Bytes;
@@ -49,6 +49,8 @@ pub struct LastValues {
     slice: KeySlice,
     times: Times,
     keys: HashMap<u64, Last>,
+    /// The keys of the records that are not compared, because they came from the other side.
+    returned: HashSet<u64>,
     decompressor: Decompressor,
 }
 
@@ -80,7 +82,13 @@ impl LastValues {
     /// `has_append_times` as in `Rules`; `ignores_times` where the target stamps its own.
     pub fn new(slice: KeySlice, ignores_times: bool, has_append_times: bool) -> Self {
         let times = Times { are_ignored: ignores_times, are_of_append: has_append_times };
-        Self { slice, times, keys: HashMap::new(), decompressor: Decompressor::default() }
+        Self {
+            slice,
+            times,
+            keys: HashMap::new(),
+            returned: HashSet::new(),
+            decompressor: Decompressor::default(),
+        }
     }
 
     /// Adds the next batch of the log, and returns false if there are too many keys. A broker returns whole batches, so the first
@@ -104,6 +112,12 @@ impl LastValues {
             }
         }
         Ok(self.keys.len() <= MOST_KEYS)
+    }
+
+    /// Takes in the source's records that came from the target. The flow may have copied them to a cluster that has replaced that one, so
+    /// their keys are no proof of a missed tombstone.
+    pub fn note_returned(&mut self, returned: Self) {
+        self.returned.extend(returned.keys.into_keys());
     }
 
     /// Adds the keys that differ at the target to a tally. Returns the number of keys that only one side has, and of which it
@@ -146,12 +160,12 @@ impl LastValues {
                 && !theirs.is_removal
                 && (compacted.expected_from.1..compacted.ends.1).contains(&theirs.offset)
         });
-        for (_, theirs) in only_at_target {
+        for (key, theirs) in only_at_target {
             // A key that the flow copied and that the source no longer has was deleted by a tombstone that the flow missed.
             let is_copy = if known.has_other_writers { compacted.is_copy(theirs) } else { Some(true) };
             match is_copy {
                 Some(false) => tally.other_records += 1,
-                Some(true) if theirs.offset >= compacted.begins.1 => {
+                Some(true) if theirs.offset >= compacted.begins.1 && !self.returned.contains(key) => {
                     tally.add(At::Target, theirs.time, 1, theirs.value);
                     found.push((DifferenceKind::Extra, compacted.ends.0, theirs.offset));
                 }
@@ -272,6 +286,16 @@ mod tests {
         assert_eq!(written_by(Some([writer].into())), (vec![(DifferenceKind::Extra, 50, 101)], 0));
         assert_eq!(written_by(Some([7].into())), (vec![], 0));
         assert_eq!(written_by(None), (vec![], 1));
+    }
+
+    #[test]
+    fn a_key_that_the_source_has_among_returned_records_is_not_extra() {
+        let (mut source, mut tally) = (last_values(KeySlice::ALL, 0, &[(1, 1)]), Tally::default());
+        source.note_returned(last_values(KeySlice::ALL, 1, &[(2, 1)]));
+        let target = last_values(KeySlice::ALL, 100, &[(1, 1), (2, 1), (3, 1)]);
+        let undecided = source.compare(&target, &all(), &Known::default(), &mut tally);
+        let extra = Vec::from_iter(tally.differences.named.iter().map(|one| one.target_offset));
+        assert_eq!((extra, undecided), (vec![102], 1));
     }
 
     #[test]

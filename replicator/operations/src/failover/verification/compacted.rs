@@ -90,9 +90,14 @@ async fn compare_in(
         let index = u64::from(work.scope.seed) % parts + pass * parts;
         let slice = KeySlice { index, of: parts * passes };
         // The source first: what the copy brings meanwhile has a later offset at the target.
-        let Some(source) = last_values(work, logs, &logs.source, slice, Some(tally)).await? else {
+        let Some(mut source) = last_values(work, logs, &logs.source, slice, Some(tally)).await? else {
             return Ok(None);
         };
+        if !work.sides.have_clients_moved && !work.sides.others().at_source.is_empty() {
+            let log = logs.source.clone().only_left_out();
+            let Some(returned) = last_values(work, logs, &log, slice, None).await? else { return Ok(None) };
+            source.note_returned(returned);
+        }
         let Some(target) = last_values(work, logs, &logs.target, slice, None).await? else {
             return Ok(None);
         };
