@@ -189,12 +189,15 @@ impl Operation {
 
     /// The id of the failback or reverse that this failover has replaced while all clients were still at the target.
     pub fn interrupted_return(&self) -> Option<&str> {
+        let kinds = [OperationKind::Failback, OperationKind::Reverse];
+        self.replaced_at_target().filter(|id| kinds.iter().any(|kind| id.ends_with(kind.as_str())))
+    }
+
+    /// The id of the operation that this failover has replaced, if it had left all groups at the target and the source closed.
+    pub fn replaced_at_target(&self) -> Option<&str> {
         let Superseded { id, writes, groups } = self.supersedes.as_ref()?;
-        let is_return =
-            [OperationKind::Failback, OperationKind::Reverse].iter().any(|kind| id.ends_with(kind.as_str()));
-        let have_stayed =
-            *groups == Side::Target && *writes != Some(Side::Source) && self.moving() == TopicSet::ALL;
-        (is_return && have_stayed).then_some(id)
+        (*groups == Side::Target && *writes != Some(Side::Source) && self.moving() == TopicSet::ALL)
+            .then_some(id)
     }
 
     /// Whether it moves only some topics of the flow, unless these are the last ones to leave the source.

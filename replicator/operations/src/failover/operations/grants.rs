@@ -9,6 +9,7 @@ use strait_client::{Acl, Cluster};
 use strait_failover::duty::Duty;
 use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
 use strait_failover::permissions::{self, Applications, ClusterAcls};
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::acl_plan::{
     AclRules, Operation, PatternType, Permission, TopicAcl, TopicPattern,
@@ -25,7 +26,7 @@ use super::producer_ids::blocks_in_use;
 use super::progress::{Leg, application_topics, remote_set, selection_of};
 use super::repair::is_source_rebuilt;
 use super::steps::Steps;
-use crate::control::Document;
+use crate::control::{Document, OPERATION};
 use crate::failover::cluster_acls::StoredAcl;
 use crate::failover::{FailoverContext, cluster_acls};
 
@@ -156,6 +157,9 @@ impl Needs {
 impl Steps {
     /// The Write permissions and other needs at the target: from the source if it answers at once, and otherwise as stored.
     pub(super) async fn needs_in_failover(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
+        if let Some(revoked) = self.revoked_by_departure()? {
+            return Ok((revoked, Needs::default()));
+        }
         let control = &self.context.control;
         let asked = async {
             let leg = self.leg(Direction::Forward).await?;
@@ -186,7 +190,7 @@ impl Steps {
             .supersedes
             .as_ref()
             .filter(|before| before.id.ends_with(OperationKind::Failback.as_str()))
-            .map(|before| self.revoked_by(&before.id));
+            .map(|before| self.revoked_by(&self.id, &before.id));
         Ok((&for_topics(permissions, some_topics) | &revoked.transpose()?.unwrap_or_default(), needs))
     }
 
@@ -198,6 +202,18 @@ impl Steps {
         Ok(Some(acls))
     }
 
+    /// If a failover replaces a promote of the opposite flow before any client has left the target, returns the Write permissions which
+    /// that promote has removed there. All others are still in force, or were revoked on purpose.
+    fn revoked_by_departure(&self) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
+        let opposite = self.configured_flow()?.reversed().id();
+        let departure = self.context.control.intact_document(&opposite, OPERATION).filter(|last| {
+            self.asked.replaced_at_target() == Some(&last.id)
+                && last.kind == OperationKind::Promote
+                && last.others_at_target() == TopicSet::NONE
+        });
+        departure.map(|promote| self.revoked_by(&opposite, &promote.id)).transpose()
+    }
+
     /// If a failover replaces a failback or a reverse before clients have left the target, returns the Write permissions which that
     /// operation has removed there. The permissions of the source are older than the clients' stay, so they must not be granted again.
     pub(super) fn revoked_during_stay(&self) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
@@ -206,7 +222,9 @@ impl Steps {
         let arrival =
             moves.find(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
         let was_opened = arrival.and_then(|arrival| Duty::of(&arrival)?.opens).is_none();
-        (was_opened && self.have_groups_arrived()?).then(|| self.revoked_by(interrupted)).transpose()
+        (was_opened && self.have_groups_arrived()?)
+            .then(|| self.revoked_by(&self.id, interrupted))
+            .transpose()
     }
 
     /// The names of the moving topics at the side that opens, if other topics stay.
@@ -219,11 +237,11 @@ impl Steps {
 
     /// The Write permissions that this operation has removed at the side that clients were to leave. An abort creates them again.
     pub(super) fn revoked(&self) -> Result<BTreeSet<TopicAcl>, NotDone> {
-        self.revoked_by(&self.asked.id)
+        self.revoked_by(&self.id, &self.asked.id)
     }
 
-    fn revoked_by(&self, id: &str) -> Result<BTreeSet<TopicAcl>, NotDone> {
-        let stored = self.context.control.document(&self.id, REVOKED)?;
+    fn revoked_by(&self, flow: &str, id: &str) -> Result<BTreeSet<TopicAcl>, NotDone> {
+        let stored = self.context.control.document(flow, REVOKED)?;
         let own = stored.filter(|(operation, _)| operation == id);
         Ok(own.into_iter().flat_map(|(_, permissions)| permissions).map(WritePermission::acl).collect())
     }
