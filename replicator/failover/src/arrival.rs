@@ -16,7 +16,8 @@ pub struct Arrival {
     pub is_recreated: bool,
     /// Its counterpart at the side that groups leave was deleted and created again.
     pub is_counterpart_recreated: bool,
-    /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them.
+    /// That counterpart lacked earlier records when clients failed over to it, because it had lost their copies or a filter had dropped them,
+    /// or it has lost records since.
     pub was_counterpart_incomplete: bool,
     /// A filter has kept some of its records from that counterpart.
     pub is_filtered: bool,

@@ -9,6 +9,7 @@ use strait_failover::arrival::Arrival;
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
+use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
 use strait_replicator_core::state_record::Key;
@@ -37,6 +38,8 @@ pub(super) struct Translation {
     repair: Option<Repair>,
     /// The topics at the side that clients leave which the opposite flow's map no longer describes.
     recreated: BTreeSet<String>,
+    /// The partitions at that side that have lost records since clients arrived there.
+    truncated: BTreeSet<Place>,
     /// Known once a promote has opened the target: producers may have written beyond it.
     opened_at: Option<SwitchPoint>,
     /// The topics at the other side that get records of the side that clients leave through a third cluster.
@@ -53,6 +56,7 @@ impl Translation {
         let out = steps.leg(direction).await?;
         Ok(Self {
             second_paths: second_paths(steps, &out).await?,
+            truncated: if is_back { truncated_during_stay(steps, &out).await? } else { BTreeSet::new() },
             out,
             opposite: steps.leg(direction.opposite()).await?,
             out_map: steps.offset_map(direction).await?,
@@ -97,10 +101,10 @@ impl Translation {
         facts.is_counterpart_recreated = self.recreated.contains(&place.0);
         facts.has_second_path = self.second_paths.contains(&self.arrival(place).0);
         facts.is_filtered = self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
-        facts.was_counterpart_incomplete = self
-            .switch_point
-            .as_ref()
-            .is_some_and(|point| point.short_end(place).is_some() || point.is_unplanned && facts.is_filtered);
+        facts.was_counterpart_incomplete =
+            self.switch_point.as_ref().is_some_and(|point| {
+                point.short_end(place).is_some() || point.is_unplanned && facts.is_filtered
+            }) || self.truncated.contains(place);
         facts
     }
 
@@ -297,6 +301,21 @@ async fn second_paths(steps: &Steps, out: &Leg) -> Result<BTreeSet<String>, NotD
         _ => None,
     });
     Ok(fed.collect())
+}
+
+async fn truncated_during_stay(steps: &Steps, back: &Leg) -> Result<BTreeSet<Place>, NotDone> {
+    let (id, source_id, arrived_at_ms) =
+        (back.flow.id(), back.source_id().await?, steps.switch_point()?.at_ms);
+    let state = back.target_state().await?;
+    let losses = state
+        .iter()
+        .filter(|(key, _)| key.flow() == id)
+        .filter_map(|record| StoredLoss::of(record, &source_id));
+    let truncations = losses.filter(|loss| {
+        Some(loss.at_ms) >= arrived_at_ms
+            && matches!(loss.reason.parse(), Ok(StateName::Truncated | StateName::Diverged))
+    });
+    Ok(truncations.map(|loss| (loss.name.topic, loss.name.partition)).collect())
 }
 
 async fn count_records(reader: &PartitionReader, range: &Range<i64>) -> Result<u64, NotDone> {
