@@ -46,8 +46,14 @@ impl FailoverContext {
         let (id, applied) = (flow.reversed().id(), self.control.applied_flows());
         let existing = applied.flows.iter().find(|other| other.id() == id).cloned();
         let is_derived = existing.is_none() || self.control.is_derived(&id);
+        let has_own_offsets =
+            || self.control.flow(&id).is_some_and(|desired| desired.changed.contains_key("offsets"));
         let reverse = match &existing {
             Some(existing) if !is_derived => with_moved_topics(existing.clone()),
+            // Giving up equal offsets is the way out if a topic has stopped because of its offsets, so no operation may undo it.
+            Some(existing) if existing.offsets == Offsets::Translated && has_own_offsets() => {
+                with_inverse_names(existing.clone(), &with_translated_offsets(flow), copied)?
+            }
             Some(existing) => with_inverse_names(existing.clone(), flow, copied)?,
             None => derive(flow, copied)?,
         };
@@ -100,12 +106,9 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
         own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
         copied,
     });
-    let mut flow = flow.clone();
-    if reverse.delivery != Delivery::ExactlyOnce {
-        // The user may have given up equal offsets on the way back, because its target has no transactions.
-        flow.offsets = Offsets::Translated;
-        flow.topic_settings.iter_mut().for_each(|table| table.offsets = None);
-    }
+    // The user may have given up equal offsets on the way back, because its target has no transactions.
+    let flow =
+        if reverse.delivery == Delivery::ExactlyOnce { flow.clone() } else { with_translated_offsets(flow) };
     reverse = with_topic_settings(reverse, &flow, &names, copied)?;
     let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } = names;
     let (rename, replacement) =
@@ -119,6 +122,13 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
     reverse.remote_topic_names = remote_topic_names;
     reverse.operations_need_approval = flow.operations_need_approval;
     Ok(reverse)
+}
+
+fn with_translated_offsets(flow: &Flow) -> Flow {
+    let mut flow = flow.clone();
+    flow.offsets = Offsets::Translated;
+    flow.topic_settings.iter_mut().for_each(|table| table.offsets = None);
+    flow
 }
 
 /// A remote topic keeps its offsets and has its schema ids translated on the way back if its original does. Patterns also cover the topics
