@@ -294,17 +294,32 @@ impl FailoverOperations {
     async fn carry_out(&self) {
         let (mut candidates, mut tasks) = (Candidates::default(), FuturesUnordered::new());
         let mut changes = self.context.control.monitored();
+        // By flow: the id of the last operation that was aborted, and the reason.
+        let mut aborts = BTreeMap::new();
         loop {
             for flow in &self.context.control.applied_flows().flows {
                 self.show_active_side(flow);
                 let id = flow.id();
-                let Some(operation) = self.stored(&id).filter(is_under_way) else { continue };
+                let Some(operation) = self.stored(&id) else { continue };
+                if let Some(because) = &operation.aborted_because {
+                    aborts.insert(id.clone(), (operation.id.clone(), because.clone()));
+                }
+                if !is_under_way(&operation) {
+                    continue;
+                }
                 // A replaced operation can be ended only when its cluster has returned.
                 if self.context.is_away(&flow.target) && self.is_overtaken(flow, &operation) {
                     continue;
                 }
                 if candidates.may_run(&self.context, &operation) && self.take(&id) {
-                    tasks.push(Box::pin(self.continue_operation(flow.clone(), operation)));
+                    let lost_abort = aborts
+                        .get(&id)
+                        .filter(|(of, _)| *of == operation.id && operation.aborted_because.is_none());
+                    tasks.push(Box::pin(self.continue_operation(
+                        flow.clone(),
+                        operation,
+                        lost_abort.cloned(),
+                    )));
                 }
             }
             tokio::select! {
@@ -316,7 +331,13 @@ impl FailoverOperations {
         }
     }
 
-    async fn continue_operation(&self, flow: Flow, mut operation: Operation) {
+    /// A cluster that has lost its state can get an earlier version of an aborted operation back. `lost_abort` is then requested again.
+    async fn continue_operation(
+        &self,
+        flow: Flow,
+        mut operation: Operation,
+        lost_abort: Option<(String, String)>,
+    ) {
         let id = flow.id();
         let record = self.context.active_record(&flow).ok().flatten();
         match record.filter(|record| record.supersedes(&operation) && record.flow() != id) {
@@ -332,7 +353,18 @@ impl FailoverOperations {
                     warn!(flow = id, %error, "a failover replaced an earlier operation, but Strait failed to mark the earlier operation as aborted");
                 }
             }
-            None => Runner::run(self, operation).await,
+            None => {
+                let requested = match &lost_abort {
+                    Some(abort) => self.context.control.write_document(&id, request::ABORT, abort).await,
+                    None => Ok(()),
+                };
+                match requested {
+                    Ok(()) => Runner::run(self, operation).await,
+                    Err(error) => {
+                        warn!(flow = id, %error, "failed to store the abort of a failover operation again, retrying")
+                    }
+                }
+            }
         }
         // An operation that cannot be stored is not tried again at once.
         tokio::time::sleep(INTERVAL / 5).await;
