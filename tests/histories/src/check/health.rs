@@ -83,15 +83,29 @@ pub(super) fn has_only_second_paths(facts: &Facts, flow: Pair) -> bool {
 }
 
 /// Whether a group has an offset at the flow's source and none at its target, and the offset map has a reason not to reach that offset.
-fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
+pub(super) fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
     let has_cause = [Circumstance::Latest, Circumstance::Damage, Circumstance::Recopy]
         .into_iter()
         .any(|one| facts.has(one));
     let lacks = |route: &Route<'_>| {
-        let mut at_source = facts.committed.keys().filter(|(_, log)| *log == route.from);
-        at_source.any(|(group, _)| !facts.committed.contains_key(&(*group, route.to.clone())))
+        let mut at_source = facts.committed.iter().filter(|((_, log), _)| *log == route.from);
+        at_source.any(|((group, _), offset)| {
+            !facts.committed.contains_key(&(*group, route.to.clone()))
+                && (has_cause || has_ring(facts) || is_leftover(facts, route, *offset))
+        })
     };
-    (has_cause || has_ring(facts)) && routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
+    routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
+}
+
+/// Whether the next record from this offset on is the copy of a deleted topic's record, which Strait does not copy back.
+fn is_leftover(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
+    let entries = facts.logs.get(&route.from).into_iter().flat_map(|log| &log.entries);
+    let next = entries.filter(|entry| entry.offset >= offset).find_map(|entry| entry.record);
+    facts.has(Circumstance::DeletedTopic)
+        && next.is_some_and(|id| {
+            facts.records[id].is_optional
+                && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
+        })
 }
 
 /// Whether flows that keep the names of topics go round three or more clusters.
