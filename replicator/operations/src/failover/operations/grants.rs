@@ -194,6 +194,14 @@ impl Steps {
         Ok((&for_topics(permissions, some_topics) | &revoked.transpose()?.unwrap_or_default(), needs))
     }
 
+    /// Whether this failover brings clients to the target without any stored Write permissions. The source may have had none, or it was
+    /// lost before Strait had read them.
+    pub(super) fn lacks_stored_permissions(&self) -> Result<bool, NotDone> {
+        Ok(self.asked.kind == OperationKind::Failover
+            && !self.have_groups_arrived()?
+            && !self.context.control.has_document(&self.id, WITHHELD))
+    }
+
     /// The ACLs of the source without the changes by which this operation has closed it.
     async fn acls_before_closing(&self, leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
         let Some(mut acls) = source_acls(leg).await? else { return Ok(None) };
@@ -328,8 +336,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
     let mut known = BTreeMap::<String, Instant>::new();
     loop {
         let applied = context.control.applied_flows();
-        let running = || applied.flows.iter().filter(|flow| !flow.paused);
-        for flow in running().filter(|flow| !context.is_away(&flow.source)) {
+        for flow in applied.flows.iter().filter(|flow| !flow.paused && !context.is_away(&flow.source)) {
             let id = flow.id();
             // The daemon that runs the flow does it, with the flow's connections.
             let Some(handle) = context.synced_here(&id) else { continue };
@@ -344,9 +351,22 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                 known.insert(id, Instant::now() + context.scale(flow).extra(KEEP_INTERVAL));
             }
         }
-        let is_new = running().any(|flow| !known.contains_key(&flow.id()));
-        tokio::time::sleep(if is_new { FIRST_INTERVAL } else { KEEP_INTERVAL }).await;
+        let due = Instant::now() + KEEP_INTERVAL;
+        loop {
+            tokio::time::sleep(FIRST_INTERVAL).await;
+            if has_new_flow(context, &mut known) || Instant::now() >= due {
+                break;
+            }
+        }
     }
+}
+
+/// Whether a flow runs that is not `known`. The others are forgotten when they stop, because a deleted flow loses its documents.
+fn has_new_flow(context: &FailoverContext, known: &mut BTreeMap<String, Instant>) -> bool {
+    let applied = context.control.applied_flows();
+    let running = BTreeSet::from_iter(applied.flows.iter().filter(|flow| !flow.paused).map(Flow::id));
+    known.retain(|id, _| running.contains(id));
+    known.len() < running.len()
 }
 
 /// Whether the stored needs are still those of the topics that were listed last. Listing those of a large cluster takes long.

@@ -78,6 +78,15 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     };
     let mut made = CreatedAcls::open(steps, side).await?;
     made.remove_denials_from(&mut present.of_topics);
+    if moves_clients
+        && write_permissions.is_empty()
+        && !present.of_topics.is_empty()
+        && steps.lacks_stored_permissions()?
+    {
+        findings.note(format!(
+            "Strait knows of no Write permissions at the source, so it has granted none; check that producers may write to {alias}"
+        ));
+    }
     let topics = steps.topics_at(side).await?;
     let mut changes = match moves_clients {
         true => acl_changes::reconcile(steps, (alias, &topics), &present, findings).await?,
