@@ -49,5 +49,21 @@ pub(super) async fn look(
             1.. => older.insert(topic),
         };
     }
-    Ok(new.difference(&older).cloned().collect())
+    let mut stranded = &new - &older;
+    if !stranded.is_empty() {
+        stranded = &stranded - &copies_from_third_clusters(context, flow);
+    }
+    Ok(stranded.into_iter().collect())
+}
+
+/// The remote topics that other flows fill at the source of a way back. One that was empty at the move has only newer records too.
+fn copies_from_third_clusters(context: &FailoverContext, way_back: &Flow) -> BTreeSet<String> {
+    let applied = context.control.applied_flows();
+    let others = applied
+        .flows
+        .iter()
+        .filter(|other| other.target == way_back.source && other.source != way_back.target);
+    let partitions =
+        others.filter_map(|other| context.status.flow(&other.id())).flat_map(|status| status.partitions);
+    partitions.map(|partition| partition.remote_topic).collect()
 }
