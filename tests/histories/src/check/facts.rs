@@ -727,13 +727,20 @@ impl Facts {
         logs.all(|log| listed.contains(&log.partition))
     }
 
-    /// The tombstones that the cleaner of a cluster has removed.
+    /// The tombstones that the cleaner of a cluster has removed, unless it has done so because their key got a new value.
     pub(crate) fn cleaned_tombstones(&self, site: Site) -> BTreeSet<RecordId> {
         let logs = || self.logs.iter().filter(|(id, _)| id.site == site);
         let kept = BTreeSet::from_iter(logs().flat_map(|(_, log)| log.records()));
         let is_cleaned = |id: &RecordId| {
             let record = &self.records[*id];
-            record.is_tombstone && !kept.contains(id) && !record.destroyed_at.contains(&site)
+            let is_newer = |other: &RecordId| {
+                let other = &self.records[*other];
+                other.topic == record.topic && other.key == record.key && other.age_rank() > record.age_rank()
+            };
+            record.is_tombstone
+                && !kept.contains(id)
+                && !record.destroyed_at.contains(&site)
+                && !kept.iter().any(is_newer)
         };
         logs().flat_map(|(id, _)| self.ever_in(id)).filter(is_cleaned).collect()
     }

@@ -957,3 +957,14 @@ fn a_deleted_topic_excuses_only_a_group_whose_next_record_the_target_lacks() {
         assert_eq!(health::lacks_translation(&facts, FLOW), is_excused, "{is_deleted}, {committed}");
     }
 }
+
+#[test]
+fn a_tombstone_counts_as_cleaned_only_if_its_key_has_no_newer_value() {
+    for (last_key, expected) in [(8, &[1][..]), (7, &[])] {
+        let mut facts = healthy(Topic::Prices);
+        (facts.records[1].key, facts.records[1].is_tombstone) = (7, true);
+        facts.records[2].key = last_key;
+        set_log(&mut facts, East, 2, &[2]);
+        assert_eq!(Vec::from_iter(facts.cleaned_tombstones(East)), expected, "{last_key}");
+    }
+}
