@@ -89,6 +89,11 @@ impl StateView {
         Self::keeping(Kept::without_positions(Some(is_producer)))
     }
 
+    /// A view that has only the owners of shards.
+    pub(crate) fn of_owners() -> Self {
+        Self::keeping(Kept::without_positions(Some(|key| matches!(key, Key::Owner { .. }))))
+    }
+
     /// A view that has only positions, and the owners that decide which of them count.
     pub(crate) fn of_positions() -> Self {
         Self::keeping(Kept {

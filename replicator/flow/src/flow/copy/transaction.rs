@@ -15,12 +15,13 @@ use strait_replicator_core::copy::{
     TransactionEffect, TransactionEvent, TransactionRequest, TransactionalId,
 };
 use strait_wire::error_code::ErrorCode;
+use tokio::sync::Mutex;
 use tracing::{debug, info, warn};
 
 use super::map_chunks::{self, Stored};
 use super::{CopyContext, CopyTask, Event};
 use crate::configuration::Delivery;
-use crate::state_topic::{STATE_PARTITION, StateError};
+use crate::state_topic::{STATE_PARTITION, StateError, StateView};
 use coordinator::{Coordinator, TransactionError, offers_transactions};
 use lost_markers::{CopiedUntil, OpenTransactions};
 
@@ -36,6 +37,8 @@ pub(super) struct TransactionClient {
     is_looking_at_blocked: bool,
     /// The chunks that were stored ahead of the transaction's positions. The offset maps only have them after the commit.
     stored_chunks: Option<Stored>,
+    /// The owners in the state topic, as of the last new epoch.
+    owners: Rc<Mutex<StateView>>,
 }
 
 /// A blocked id by its number, with the partitions that lack their marker, or `None` if its transaction has ended.
@@ -59,6 +62,7 @@ impl TransactionClient {
             blocked: BlockedIds::default(),
             is_looking_at_blocked: false,
             stored_chunks: None,
+            owners: Rc::new(Mutex::new(StateView::of_owners())),
         }
     }
 
@@ -137,9 +141,11 @@ impl CopyTask {
             Some((remote, copied.replicator.position().target_offset))
         }));
         let (target, flow) = (self.context.target.clone(), self.context.flow.id());
+        let (owners, generation) = (self.transaction_client.owners.clone(), self.context.generation);
         self.send_to_coordinator(|coordinator| async move {
             let initialized = async {
                 let identity = coordinator.initialize().await?;
+                coordinator.check_owner(&mut *owners.lock().await, generation).await?;
                 OpenTransactions::find(&target, &flow, doubted).await.end(&coordinator, identity).await
             };
             TransactionAnswer::Initialized(initialized.await)

@@ -12,7 +12,7 @@ use strait_wire::message::end_txn::EndTxnRequest;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::state_topic::{StateError, StateTopic};
+use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 /// After this time the coordinator aborts a transaction of a process that is gone; until then readers of committed
 /// records wait behind it.
@@ -28,6 +28,8 @@ pub(in crate::flow) enum TransactionError {
     Client(#[from] ClientError),
     #[error("a transaction request failed: {0}")]
     State(#[from] StateError),
+    #[error("another instance has taken over the flow")]
+    TakenOver,
     #[error("the target does not offer transactions")]
     NotOffered,
     #[error(
@@ -95,6 +97,20 @@ impl Coordinator {
         let identity = Identity { producer_id, producer_epoch };
         self.state.write(self.route.transactional_producer_records(&self.id, identity)).await?;
         Ok(identity)
+    }
+
+    /// A worker group hands a shard over before its lease has expired, so a new epoch may have fenced a later owner, which ignores the
+    /// positions of this `generation`. An instance that claims the shard after this check finds the published id, and fences it.
+    pub(super) async fn check_owner(
+        &self,
+        owners: &mut StateView,
+        generation: i64,
+    ) -> Result<(), TransactionError> {
+        self.state.catch_up(owners, Isolation::OutsideTransactions).await?;
+        match owners.state.owner(&self.id.shard.to_string()) {
+            Some(owner) if owner.generation > generation => Err(TransactionError::TakenOver),
+            _ => Ok(()),
+        }
     }
 
     /// Ends what an earlier instance left open under this id, and fences that instance. A blocked id keeps its epoch: its transaction
