@@ -95,9 +95,23 @@ impl Runner {
                 info!(flow, operation = id, kind, state, gaps, "the failover operation has ended");
             }
             Err(error) => {
-                warn!(flow, operation = id, %error, "this daemon has stopped running the failover operation")
+                warn!(flow, operation = id, %error, "this daemon has stopped running the failover operation");
+                if let Err(error) = runner.report_if_replaced().await {
+                    warn!(flow, operation = id, %error, "failed to store the report of an operation that a failover has replaced");
+                }
             }
         }
+    }
+
+    /// The request for a failover writes this report too, unless it has got no answer when it stored the failover.
+    async fn report_if_replaced(mut self) -> Result<(), ControlError> {
+        let Operation { flow, id, started_at_ms, .. } = &self.operation;
+        let later = self.operations.stored(flow).filter(|stored| stored.started_at_ms > *started_at_ms);
+        let Some(later) = later.filter(|_| self.context.reported_operation(flow, id).is_none()) else {
+            return Ok(());
+        };
+        self.operation.supersede(&later.id, unix_ms());
+        findings::report(&self.context, &self.operation, self.findings).await
     }
 
     async fn carry_out(&mut self, lease: &Lease) -> Result<(), Stopped> {
