@@ -616,6 +616,16 @@ impl Facts {
         }
     }
 
+    /// Kafka has removed the offsets that were committed `until` this time, so nothing shows any more that their groups read those topics.
+    /// Later ones may be gone at the other cluster, where an offset that was synced earlier, and has not changed since, expires first.
+    pub(crate) fn expire_offsets(&mut self, until: Duration) {
+        for reader in self.readers.values_mut() {
+            if reader.committed.take().is_some_and(|(at, _)| at <= until) {
+                reader.known_since = None;
+            }
+        }
+    }
+
     /// A group is invisible until its first join or commit, so a move that has looked for the last time before cannot bring it.
     pub(crate) fn forget_unseen_offsets(&mut self, last_look: SystemTime) {
         for ((_, topic), reader) in &mut self.readers {

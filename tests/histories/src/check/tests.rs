@@ -968,3 +968,15 @@ fn a_tombstone_counts_as_cleaned_only_if_its_key_has_no_newer_value() {
         assert_eq!(Vec::from_iter(facts.cleaned_tombstones(East)), expected, "{last_key}");
     }
 }
+
+#[test]
+fn a_group_becomes_unknown_again_only_if_its_last_commit_has_expired() {
+    for (committed_at, is_known) in [(9, false), (11, true)] {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Search, Topic::Orders)).or_default();
+        reader.committed = Some((Duration::from_secs(committed_at), East));
+        reader.known_since = Some(std::time::SystemTime::UNIX_EPOCH);
+        facts.expire_offsets(Duration::from_secs(10));
+        assert_eq!(facts.readers[&(Group::Search, Topic::Orders)].known_since.is_some(), is_known);
+    }
+}

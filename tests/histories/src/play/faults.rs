@@ -185,9 +185,8 @@ fn note_days(facts: &mut Facts, now: Duration) {
             record.destroyed_at.extend(Site::VARIANTS);
         }
     });
-    // An offset that was synced earlier, and has not changed since, expires first.
-    if now >= RETENTION {
-        facts.readers.values_mut().for_each(|reader| reader.committed = None);
+    if let Some(until) = now.checked_sub(RETENTION) {
+        facts.expire_offsets(until);
     }
 }
 
