@@ -153,7 +153,8 @@ impl Control {
             {
                 return Err(ControlError::Conflict(format!(
                     "{topic} is compacted and its clients have worked at both clusters, so a reset would replace newer values at {} with \
-                     older ones; use `strait repair recopy` instead",
+                     older ones; use `strait repair recopy` instead. If the partition has stopped, send the reset to the daemon that \
+                     runs it, and not while it is paused",
                     flow.target
                 )));
             }
