@@ -194,14 +194,6 @@ impl Steps {
         Ok((&for_topics(permissions, some_topics) | &revoked.transpose()?.unwrap_or_default(), needs))
     }
 
-    /// Whether this failover brings clients to the target without any stored Write permissions. The source may have had none, or it was
-    /// lost before Strait had read them.
-    pub(super) fn lacks_stored_permissions(&self) -> Result<bool, NotDone> {
-        Ok(self.asked.kind == OperationKind::Failover
-            && !self.have_groups_arrived()?
-            && !self.context.control.has_document(&self.id, WITHHELD))
-    }
-
     /// The ACLs of the source without the changes by which this operation has closed it.
     async fn acls_before_closing(&self, leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
         let Some(mut acls) = source_acls(leg).await? else { return Ok(None) };
@@ -361,12 +353,14 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
     }
 }
 
-/// Whether a flow runs that is not `known`. The others are forgotten when they stop, because a deleted flow loses its documents.
+/// Whether this daemon can look at a flow that is not `known`. Flows are forgotten when they stop, because a deleted flow loses its documents.
 fn has_new_flow(context: &FailoverContext, known: &mut BTreeMap<String, Instant>) -> bool {
     let applied = context.control.applied_flows();
     let running = BTreeSet::from_iter(applied.flows.iter().filter(|flow| !flow.paused).map(Flow::id));
     known.retain(|id, _| running.contains(id));
-    known.len() < running.len()
+    let mut readable =
+        applied.flows.iter().filter(|flow| !flow.paused && !context.is_away(&flow.source)).map(Flow::id);
+    readable.any(|id| !known.contains_key(&id) && context.synced_here(&id).is_some())
 }
 
 /// Whether the stored needs are still those of the topics that were listed last. Listing those of a large cluster takes long.

@@ -78,16 +78,13 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     };
     let mut made = CreatedAcls::open(steps, side).await?;
     made.remove_denials_from(&mut present.of_topics);
-    if moves_clients
-        && write_permissions.is_empty()
-        && !present.of_topics.is_empty()
-        && steps.lacks_stored_permissions()?
-    {
+    let topics = steps.topics_at(side).await?;
+    let is_failover = moves_clients && steps.asked.kind == OperationKind::Failover;
+    if is_failover && write_permissions.is_empty() && lacks_writers(&present, &topics) {
         findings.note(format!(
-            "Strait knows of no Write permissions at the source, so it has granted none; check that producers may write to {alias}"
+            "Strait knows of no Write permissions for these topics, so it has granted none; check that producers may write to {alias}"
         ));
     }
-    let topics = steps.topics_at(side).await?;
     let mut changes = match moves_clients {
         true => acl_changes::reconcile(steps, (alias, &topics), &present, findings).await?,
         false => Reconciliation::default(),
@@ -154,6 +151,11 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     changed(format!(
         "at {alias}, removed {removed} ACLs that denied Write, and created {granted} ACLs that allow Write and {others} other ACLs"
     ))
+}
+
+fn lacks_writers(acls: &ClusterAcls, topics: &[String]) -> bool {
+    let has_writer = permissions::writer_matcher(&acls.of_topics);
+    !topics.is_empty() && !topics.iter().any(|topic| has_writer(topic))
 }
 
 /// Applies the changes that take rights away. A side stays closed until they are in force.
