@@ -146,7 +146,12 @@ impl CopyTask {
             let initialized = async {
                 let identity = coordinator.initialize().await?;
                 coordinator.check_owner(&mut *owners.lock().await, generation).await?;
-                OpenTransactions::find(&target, &flow, doubted).await.end(&coordinator, identity).await
+                let last =
+                    OpenTransactions::find(&target, &flow, doubted).await.end(&coordinator, identity).await?;
+                if last != identity {
+                    coordinator.check_owner(&mut *owners.lock().await, generation).await?;
+                }
+                Ok(last)
             };
             TransactionAnswer::Initialized(initialized.await)
         });
