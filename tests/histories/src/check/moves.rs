@@ -142,7 +142,7 @@ impl BeforeMove {
                 note.starts_with("Strait has not counted the unsent records")
                     && note.contains(&topic.to_string())
             };
-            facts.topics[&topic].is_deselected && report.findings.not_covered.iter().any(names_it)
+            facts.topics[&topic].is_deselected && report.findings.gaps.iter().any(names_it)
         };
         let is_left_out = |id: &&RecordId| {
             !copied.contains(id) && !named.contains(id) && !is_uncounted(facts.records[**id].topic)

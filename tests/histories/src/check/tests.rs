@@ -940,10 +940,14 @@ fn a_count_may_leave_out_a_topic_only_if_it_has_left_the_flow_and_the_report_say
         let operation =
             json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
         let notes = [format!("Strait has not counted the unsent records of remote topics: {named}")];
-        let findings = json!({ "unsent": [], "not_covered": notes });
-        let report = json!({ "result": "passed", "operation": operation, "findings": findings });
+        let findings = json!({ "unsent": [], "gaps": notes });
+        let report = json!({ "result": "incomplete", "operation": operation, "findings": findings });
         let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
-        assert_eq!(!failures.is_empty(), is_wrong, "{is_deselected} {named}");
+        assert_eq!(
+            failures.iter().any(|one| one.symptom == Symptom::WrongUnsentCount),
+            is_wrong,
+            "{is_deselected} {named}"
+        );
     }
 }
 

@@ -126,9 +126,11 @@ async fn note_deselected(
         return Ok(());
     }
     let mut deselected = steps.deselected_topics(&steps.leg(Direction::Back).await?)?;
-    deselected.retain(|topic| !counted.contains(topic));
+    let at_source =
+        BTreeSet::from_iter(leg.source.metadata().await.topics.keys().map(|topic| leg.remote_topic(topic)));
+    deselected.retain(|topic| at_source.contains(topic) && !counted.contains(topic));
     if !deselected.is_empty() {
-        findings.note(format!(
+        findings.note_gap(format!(
             "Strait has not counted the unsent records of remote topics that the flow no longer selects: {}",
             listed(&deselected)
         ));
