@@ -143,6 +143,8 @@ pub(crate) struct TopicFacts {
     pub(crate) deleted: Option<(Site, Duration)>,
     /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
     pub(crate) is_deselected: bool,
+    /// Applications have deleted it at least once.
+    pub(crate) was_deleted: bool,
     /// The cluster that its consumers have left, if their last move was a failover.
     pub(crate) failed_over_from: Option<Site>,
     /// When a flow was last seen copying it.
@@ -344,6 +346,7 @@ impl Facts {
             changed_at: None,
             deleted: None,
             is_deselected: false,
+            was_deleted: false,
             failed_over_from: None,
             copied_at: None,
             reset_at: None,
@@ -464,6 +467,7 @@ impl Facts {
     pub(crate) fn forget_topic(&mut self, topic: Topic, now: Duration) {
         let state = self.topic(topic);
         (state.changed_at, state.deleted) = (None, Some((state.producers_at, now)));
+        state.was_deleted = true;
         self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
         // Kafka deletes the offsets of groups with their topic.
         self.readers

@@ -101,11 +101,12 @@ pub(super) fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
 fn is_leftover(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
     let entries = facts.logs.get(&route.from).into_iter().flat_map(|log| &log.entries);
     let next = entries.filter(|entry| entry.offset >= offset).find_map(|entry| entry.record);
-    facts.has(Circumstance::DeletedTopic)
-        && next.is_some_and(|id| {
-            facts.records[id].is_optional
-                && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
-        })
+    next.is_some_and(|id| {
+        let record = &facts.records[id];
+        record.is_optional
+            && facts.topics[&record.topic].was_deleted
+            && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
+    })
 }
 
 /// Whether flows that keep the names of topics go round three or more clusters.

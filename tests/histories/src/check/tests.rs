@@ -953,12 +953,14 @@ fn a_count_may_leave_out_a_topic_only_if_it_has_left_the_flow_and_the_report_say
 
 #[test]
 fn a_deleted_topic_excuses_only_a_group_whose_next_record_the_target_lacks() {
-    for (is_deleted, committed, is_excused) in [(true, 0, true), (true, 1, false), (false, 0, false)] {
+    for (deleted, committed, is_excused) in
+        [(Topic::Orders, 0, true), (Topic::Orders, 1, false), (Topic::Events, 0, false)]
+    {
         let mut facts = copied(Topic::Orders, &[1, 2]);
-        facts.circumstances.extend(is_deleted.then_some(Circumstance::DeletedTopic));
+        facts.forget_topic(deleted, Duration::ZERO);
         facts.each_record(None, |record| record.is_optional = true);
         facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), committed);
-        assert_eq!(health::lacks_translation(&facts, FLOW), is_excused, "{is_deleted}, {committed}");
+        assert_eq!(health::lacks_translation(&facts, FLOW), is_excused, "{deleted}, {committed}");
     }
 }
 
