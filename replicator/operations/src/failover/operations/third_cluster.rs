@@ -111,7 +111,11 @@ impl<'a> Surroundings<'a> {
         // The operation also opens topics that its flow has never copied, as at a rebuilt target, or if they were created at the target.
         let outgoing =
             self.operations.context.applied_flow(&format!("{}--{}", self.origin, self.destination));
-        let mut others = outgoing.map(|flow| self.shown_topics(&flow)).unwrap_or_default();
+        let mut others = outgoing.as_ref().map(|flow| self.shown_topics(flow)).unwrap_or_default();
+        // A daemon that has only just started shows no topics.
+        if let Some(flow) = outgoing.filter(|_| is_outbound && known.is_empty() && others.is_empty()) {
+            others = remote_names(&flow, &Vec::from_iter(&self.copied_away().await));
+        }
         others.retain(|here, there| {
             !known.contains(here) && moving.contains(if is_outbound { here } else { there })
         });
