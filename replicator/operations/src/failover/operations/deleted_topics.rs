@@ -13,7 +13,9 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, ends_at, has_topic, named, newest_positions, position_at, selection_of};
+use super::progress::{
+    Leg, Offsets, ends_at, has_topic, losses_in, named, newest_positions, position_at, selection_of,
+};
 use super::steps::Steps;
 use super::waiting::at_destination;
 use crate::control::{ControlError, Document};
@@ -208,10 +210,7 @@ pub(super) async fn vanished_around_failover(
     let Some(moved_at_ms) = point.at_ms.filter(|_| point.is_unplanned) else { return Ok(BTreeSet::new()) };
     let (listed, source_id) = (leg.source.metadata().await, leg.source_id().await?);
     let state = leg.target_state().await?;
-    let recreated = state
-        .iter()
-        .filter(|(key, _)| key.flow() == steps.id)
-        .filter_map(|record| StoredLoss::of(record, &source_id))
+    let recreated = losses_in(&state, &steps.id, &source_id)
         .filter(|loss| loss.reason == StateName::Recreated.as_str() && loss.at_ms >= moved_at_ms)
         .map(|loss| loss.name.topic);
     let gone = newest_positions(&state, &steps.id)
@@ -296,8 +295,7 @@ pub(super) async fn begin_recreated(
 pub(super) async fn recreated_partitions(leg: &Leg) -> Result<BTreeSet<Place>, NotDone> {
     let (flow, source_id) = (leg.flow.id(), leg.source_id().await?);
     let state = leg.target_state().await?;
-    let of_flow = state.iter().filter(|(key, _)| key.flow() == flow);
-    let mut losses = Vec::from_iter(of_flow.filter_map(|record| StoredLoss::of(record, &source_id)));
+    let mut losses = Vec::from_iter(losses_in(&state, &flow, &source_id));
     losses.sort_by_key(|loss| loss.at_ms);
     let mut recreated = BTreeSet::new();
     for StoredLoss { name, reason, .. } in losses {

@@ -9,7 +9,7 @@ use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::copy::OtherWriters;
-use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
+use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName, StoredLoss};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_origin::TopicOrigins;
@@ -578,6 +578,12 @@ pub(super) fn lacks_partition(metadata: &Metadata, topic: &str, partition: i32) 
 /// Whether both ids are known, and differ.
 pub(super) fn is_other_topic(one: Uuid, other: Uuid) -> bool {
     one != other && ![one, other].contains(&Uuid::ZERO)
+}
+
+/// The entries of a flow's ledger that are about this source cluster.
+pub(super) fn losses_in(state: &State, flow: &str, source_id: &str) -> impl Iterator<Item = StoredLoss> {
+    let of_flow = state.iter().filter(move |(key, _)| key.flow() == flow);
+    of_flow.filter_map(move |record| StoredLoss::of(record, source_id))
 }
 
 /// The producer ids that flows have published. Their keys come before all others.

@@ -6,13 +6,13 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_failover::unsent_range::UnsentRange;
-use strait_replicator_core::copy::{PartitionLedger, StateName, StoredLoss};
+use strait_replicator_core::copy::{PartitionLedger, StateName};
 use strait_replicator_core::state_record::{State, StoredPosition};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::partition_reader::first_in;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, read_each, starts_at};
+use super::progress::{Leg, Offsets, Place, losses_in, read_each, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
 
@@ -104,9 +104,5 @@ impl Resting {
 }
 
 fn ledgers(state: &State, flow: &str, source_id: &str) -> BTreeMap<TopicPartition, PartitionLedger> {
-    let losses = state
-        .iter()
-        .filter(|(key, _)| key.flow() == flow)
-        .filter_map(|record| StoredLoss::of(record, source_id));
-    PartitionLedger::restore(&Vec::from_iter(losses))
+    PartitionLedger::restore(&Vec::from_iter(losses_in(state, flow, source_id)))
 }

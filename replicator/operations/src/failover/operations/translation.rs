@@ -9,7 +9,7 @@ use strait_failover::arrival::Arrival;
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
-use strait_replicator_core::copy::{StateName, StoredLoss};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
 use strait_replicator_core::state_record::Key;
@@ -20,7 +20,7 @@ use tokio::sync::OnceCell;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, ends_at, is_other_topic, read_each, read_from};
+use super::progress::{Leg, Place, ends_at, is_other_topic, losses_in, read_each, read_from};
 
 use super::steps::Steps;
 
@@ -307,11 +307,7 @@ async fn truncated_during_stay(steps: &Steps, back: &Leg) -> Result<BTreeSet<Pla
     let (id, source_id, arrived_at_ms) =
         (back.flow.id(), back.source_id().await?, steps.switch_point()?.at_ms);
     let state = back.target_state().await?;
-    let losses = state
-        .iter()
-        .filter(|(key, _)| key.flow() == id)
-        .filter_map(|record| StoredLoss::of(record, &source_id));
-    let truncations = losses.filter(|loss| {
+    let truncations = losses_in(&state, &id, &source_id).filter(|loss| {
         Some(loss.at_ms) >= arrived_at_ms
             && matches!(loss.reason.parse(), Ok(StateName::Truncated | StateName::Diverged))
     });
