@@ -485,11 +485,11 @@ impl Leg {
     /// A position in a log that the source has lost says nothing about the records that the source has now.
     pub(super) async fn check_source_kept_log(&self, ends: &Offsets) -> Result<(), NotDone> {
         let metadata = self.source.metadata().await;
-        let stored = self.stored_as(|position| (position.source_topic_id, position.source_offset)).await?;
-        let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset))| {
+        let stored = self.stored_as(|at| (at.source_topic_id, at.source_offset, at.lost_at_source())).await?;
+        let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset, lost_from))| {
             let (end, is_recreated) =
                 (*ends.get(&place)?, is_other_topic(metadata.topics.get(&place.0)?.id, topic_id));
-            (end > 0 && (is_recreated || offset > end)).then_some((place, end))
+            (end > 0 && (is_recreated || offset > end || lost_from.is_some())).then_some((place, end))
         });
         let outdated: Offsets = outdated.collect();
         if outdated.is_empty() {
@@ -508,11 +508,15 @@ impl Leg {
         let id = self.flow.id();
         let at_source = self.source.metadata().await;
         // Another daemon may copy some partitions, and only their stored positions are known here.
-        let stored = self.stored_as(|position| (position.source_topic_id, position.target_offset)).await?;
-        let stored = stored.into_iter().filter(|((topic, _), (id, _))| has_topic(&at_source, topic, *id));
-        let mut written: Offsets = stored
-            .map(|((topic, partition), (_, offset))| ((self.remote_topic(&topic), partition), offset))
-            .collect();
+        let stored = self.stored_as(|at| (at.source_topic_id, at.target_offset, at.lost_at_target())).await?;
+        let (mut written, mut kept_ends) = (Offsets::new(), Offsets::new());
+        for ((topic, partition), (topic_id, offset, kept_end)) in stored {
+            if has_topic(&at_source, &topic, topic_id) {
+                let place = (self.remote_topic(&topic), partition);
+                kept_ends.extend(kept_end.map(|end| (place.clone(), end)));
+                written.insert(place, offset);
+            }
+        }
         let moving = BTreeSet::from_iter(at_source.topics.keys().filter(|topic| self.selection.moves(topic)));
         let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
         let shown = shown.filter(|one| one.state != StateName::Paused && moving.contains(&one.topic));
@@ -521,7 +525,9 @@ impl Leg {
         self.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
         let ends = ends_at(&self.target, &self.flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
         let lost = written.into_iter().filter_map(|(place, copied_until)| {
-            let offsets = copied_until - ends.get(&place).copied().unwrap_or(0);
+            // Other writers may have filled the partition up since the flow stopped at the loss.
+            let end = ends.get(&place).copied().unwrap_or(0);
+            let offsets = copied_until - kept_ends.get(&place).map_or(end, |kept_end| end.min(*kept_end));
             (offsets > 0).then_some((place, offsets))
         });
         let lost: Offsets = lost.collect();
