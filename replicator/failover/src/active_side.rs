@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::copy::{Feed, Route};
 
+use crate::move_times::MoveTimes;
 use crate::operation::{Operation, OperationKind, OperationState, Options, Side, Step, Superseded};
 use crate::topic_set::TopicSet;
 
@@ -36,6 +37,9 @@ pub struct ActiveRecord {
     /// The side at which consumer groups read.
     pub groups: Side,
     pub since_ms: i64,
+    /// Only if some topics have been where they are for longer than that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) move_times: Option<MoveTimes>,
     /// Topics that have moved to the target while the others are still at the source, by their names at the source.
     #[serde(default)]
     pub moved_topics: BTreeSet<String>,
@@ -151,6 +155,7 @@ impl ActiveRecord {
             writes,
             groups,
             since_ms: changed.map_or(0, |begun| begun.started_at_ms),
+            move_times: None,
             moved_topics,
             returned_topics,
             denies_writes: operation.options.deny_writes
@@ -173,13 +178,19 @@ impl ActiveRecord {
         let is_at_target = operation.kind == OperationKind::Failover && record.writes == Some(Side::Target);
         let begins_stay = is_at_target && before.is_none_or(|before| before.since_ms == 0)
             || before.is_some_and(|before| before.source != source && !before.moved_topics.is_empty());
-        match before {
+        let record = match before {
             _ if changed.is_none() && begins_stay => Self { since_ms: operation.started_at_ms, ..record },
             Some(before) if changed.is_none() || before.places() == record.places() => {
                 Self { since_ms: before.since_ms, ..record }
             }
             _ => record,
-        }
+        };
+        Self { move_times: MoveTimes::after(before, &record), ..record }
+    }
+
+    /// When the producers of a topic last changed sides, or those of the whole flow if no topic is named.
+    pub(crate) fn moved_at_ms(&self, topic: Option<&str>) -> i64 {
+        self.move_times.as_ref().map_or(self.since_ms, |times| times.of(topic))
     }
 
     fn places(&self) -> (Option<&str>, BTreeSet<String>) {
@@ -203,6 +214,7 @@ impl ActiveRecord {
             moved_topics,
             returned_topics,
             way_back_stopped_at_ms: None,
+            move_times: None,
             ..self.clone()
         }
     }

@@ -8,6 +8,8 @@ pub mod coverage;
 pub mod operation;
 // Where the clients of a pair of clusters work.
 pub mod active_side;
+// When each topic has last moved.
+mod move_times;
 // Whether the clients of a topic work outside a pair.
 pub mod third_cluster;
 // Which operation moves clients to a cluster.

@@ -42,7 +42,7 @@ impl<'a> Link<'a> {
         let last_move = record.map(|record| {
             let name = if record.source == cluster { at_cluster } else { at_origin };
             let active = record.sides_of(name).0.map(|side| record.cluster(side));
-            (active.is_some_and(|active| active != cluster), record.since_ms)
+            (active.is_some_and(|active| active != cluster), record.moved_at_ms(Some(name)))
         });
         Self { cluster, kind, last_move, departing_by: None, is_arriving: false }
     }
@@ -175,6 +175,7 @@ mod tests {
             writes: Some(Side::Source),
             groups: Side::Source,
             since_ms: 7,
+            move_times: None,
             replaced: None,
             moved_topics: ["orders".to_owned()].into(),
         };
