@@ -55,6 +55,11 @@ impl TopicOrigins {
         self.same_name.get(topic).into_iter().flatten().take(MOST_ORIGINS).map(String::as_str)
     }
 
+    /// The topics that were copied from this cluster, under any name.
+    pub fn copies_from<'a>(&'a self, cluster_id: &'a str) -> impl Iterator<Item = &'a String> {
+        self.renamed.keys().filter(move |topic| self.upstream_clusters(topic).any(|id| id == cluster_id))
+    }
+
     /// The ids of all clusters from which `topic` was copied, under any name.
     pub fn upstream_clusters(&self, topic: &str) -> impl Iterator<Item = &str> {
         let renamed = self.renamed.get(topic).into_iter().flatten();

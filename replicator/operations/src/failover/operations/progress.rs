@@ -276,7 +276,9 @@ impl Leg {
     /// Why [`Self::topics`] lacks a topic that the flow has copied, if it does. No count of records is complete then.
     pub(super) async fn hidden_topic(&self) -> Result<Option<String>, NotDone> {
         let at_source = &self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
-        let stored = self.stored_topics().await?;
+        // A way back has no position for a topic that was hidden from its start.
+        let (mut stored, copies) = tokio::try_join!(self.stored_topics(), self.copies_of_target())?;
+        stored.extend(copies);
         if stored.iter().all(|topic| at_source.topics.get(topic).is_some_and(|listed| listed.error.is_ok())) {
             return Ok(None);
         }
@@ -297,6 +299,13 @@ impl Leg {
         Ok(hidden
             .first()
             .map(|one| format!("{} does not copy {}: {}", self.flow.id(), one.topic, one.reason())))
+    }
+
+    /// The topics at the source that came from the target, and that the flow copies back.
+    async fn copies_of_target(&self) -> Result<Vec<String>, NotDone> {
+        let Some(target_id) = stored_id(&self.target).await else { return Ok(Vec::new()) };
+        let origins = TopicOrigins::of_state(&*self.source_state().await?);
+        Ok(origins.copies_from(&target_id).filter(|topic| self.selection.moves(topic)).cloned().collect())
     }
 
     /// Fails if the source hides a topic that the flow has copied.
