@@ -81,6 +81,8 @@ mod repair;
 mod request;
 // Where a flow continues after it has rested.
 mod resumption;
+// Remote topics that may expire records sooner.
+mod retention;
 // What was copied to the source of a resting flow.
 mod returned_ranges;
 // Groups that a failover moves backwards.
