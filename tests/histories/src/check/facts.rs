@@ -487,6 +487,19 @@ impl Facts {
         }
     }
 
+    /// The clusters at which a report has said that the topic's records may expire early, after a cluster had refused requests.
+    pub(crate) fn with_shorter_retention(&self, topic: Topic) -> BTreeSet<Site> {
+        use strum::VariantArray;
+        let is_named = |site: &&Site| {
+            self.notes.iter().any(|note| {
+                let topics = note.split_once("compare the configs of ").map_or("", |(_, topics)| topics);
+                note.starts_with(&format!("{site} may delete records sooner"))
+                    && topics.split(", ").any(|name| Topic::named(name) == Some(topic))
+            })
+        };
+        Site::VARIANTS.iter().filter(is_named).filter(|_| self.has(Circumstance::Refusal)).copied().collect()
+    }
+
     /// Groups arrive at a cluster of a two-way pair, which cannot give them the records of its own that it has lost for good.
     pub(crate) fn excuse_unrestored(&mut self, topic: Topic, site: Site) {
         if !self.unrestored.contains(&site) {

@@ -986,3 +986,16 @@ fn a_group_becomes_unknown_again_only_if_its_last_commit_has_expired() {
         assert_eq!(facts.readers[&(Group::Search, Topic::Orders)].known_since.is_some(), is_known);
     }
 }
+
+#[test]
+fn a_shorter_retention_is_excused_only_for_the_named_topic_after_a_refusal() {
+    let mut facts = healthy(Topic::Orders);
+    facts.note_report(
+        FLOW,
+        ["west may delete records sooner than east; compare the configs of east.orders".to_owned()],
+    );
+    assert_eq!(facts.with_shorter_retention(Topic::Orders), [].into());
+    facts.circumstances.insert(Circumstance::Refusal);
+    assert_eq!(facts.with_shorter_retention(Topic::Orders), [West].into());
+    assert_eq!(facts.with_shorter_retention(Topic::Returns), [].into());
+}

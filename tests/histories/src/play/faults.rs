@@ -185,6 +185,15 @@ fn note_days(facts: &mut Facts, now: Duration) {
             record.destroyed_at.extend(Site::VARIANTS);
         }
     });
+    for &topic in Topic::VARIANTS {
+        let sites = facts.with_shorter_retention(topic);
+        facts.each_record(Some(topic), |record| {
+            if now + OLD >= record.at + RETENTION {
+                record.not_expected_at.extend(&sites);
+                record.destroyed_at.extend(&sites);
+            }
+        });
+    }
     if let Some(until) = now.checked_sub(RETENTION) {
         facts.expire_offsets(until);
     }
