@@ -314,6 +314,8 @@ pub(crate) struct Facts {
     pub(crate) damaged: BTreeSet<Site>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
+    /// The flows whose clients have failed over to such a cluster.
+    pub(crate) failovers_to_rebuilt: BTreeSet<Pair>,
     /// The clusters that have returned empty, with either id.
     pub(crate) wiped: BTreeSet<Site>,
     /// The clusters that may store the record of a move, because they have run beside a daemon since clients first moved.
@@ -405,6 +407,7 @@ impl Facts {
             unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
+            failovers_to_rebuilt: BTreeSet::new(),
             wiped: BTreeSet::new(),
             aware_of_moves: BTreeSet::new(),
             have_daemons_forgotten_moves: false,

@@ -297,7 +297,8 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
             || may_be_lost
             || record.not_expected_at.contains(&id.site)
             || facts.records[older].is_optional
-            || has_no_order(facts, id, (older, newer));
+            || has_no_order(facts, id, (older, newer))
+            || follows_rebuilt_cluster(facts, id, (older, newer));
         (facts.records[older].age_rank() < record.age_rank()
             && !is_excused
             && !has_arrived_late(facts, older))
@@ -326,6 +327,15 @@ fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)
     older.stay < newer.stay
         && facts.setup.flows.iter().filter(writes_to_log).count() > 1
         && (older.destroyed_at.contains(&older.log.site) || is_unsent())
+}
+
+/// Clients have failed over from the cluster of the `log` to a rebuilt one, to which a third cluster had returned the older value, and
+/// which has never had the newer one. The cluster that they have left gets the value with which they work.
+fn follows_rebuilt_cluster(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
+    let home = &facts.records[older].log;
+    facts.has(Circumstance::Graph)
+        && facts.failovers_to_rebuilt.contains(&Pair { source: log.site, target: home.site })
+        && facts.ever_in(home).all(|record| record != newer)
 }
 
 fn returned_topic(facts: &Facts) -> Option<Failure> {

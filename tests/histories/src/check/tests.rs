@@ -999,3 +999,20 @@ fn a_shorter_retention_is_excused_only_for_the_named_topic_after_a_refusal() {
     assert_eq!(facts.with_shorter_retention(Topic::Orders), [West].into());
     assert_eq!(facts.with_shorter_retention(Topic::Returns), [].into());
 }
+
+#[test]
+fn an_older_value_may_return_only_from_a_rebuilt_cluster_to_which_clients_have_failed_over() {
+    for (has_third_cluster, has_failed_over) in [(true, true), (true, false), (false, true)] {
+        let mut facts = Facts::new(&healthy(Topic::Prices).setup);
+        facts.records = healthy(Topic::Prices).records;
+        (facts.records[2].log, facts.records[2].stay) = (log_id(West, Topic::Prices), 1);
+        set_log(&mut facts, East, 0, &[1]);
+        set_log(&mut facts, West, 0, &[2, 1]);
+        facts.circumstances.extend(has_third_cluster.then_some(Circumstance::Graph));
+        facts.failovers_to_rebuilt.extend(has_failed_over.then_some(FLOW.reversed()));
+        assert_eq!(
+            symptoms(&facts).contains(&Symptom::OldValueWins),
+            !(has_third_cluster && has_failed_over)
+        );
+    }
+}

@@ -215,6 +215,9 @@ impl Observer {
         let facts = &mut *facts.borrow_mut();
         facts.note_report(flow, report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+        if running.asked.operation == Operation::Failover && facts.rebuilt.contains(&flow.target) {
+            facts.failovers_to_rebuilt.insert(flow);
+        }
         facts
             .passed_by_groups
             .extend(report.findings.gaps.iter().flat_map(|gap| passed_by_groups(flow.reversed(), gap)));
