@@ -99,6 +99,14 @@ impl Landing {
         }
     }
 
+    /// The landing of a group whose offset lies beyond the end of its log. It may have read records that only the other side still has.
+    pub fn of_lost_offset(self) -> Self {
+        match self {
+            Self::At { offset, .. } => Self::At { offset, repeats: Repeats::Unknown },
+            landing => landing,
+        }
+    }
+
     /// With equal offsets, copies of the next record fill the holes of a compacted topic up to `last_hole`. How many of them a group
     /// reads depends on the cleaner.
     pub fn before_filled_holes(self, last_hole: Option<i64>) -> Self {

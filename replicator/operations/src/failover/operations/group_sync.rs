@@ -87,6 +87,7 @@ impl Steps {
                             .and_then(|there| there.offsets.get(&arrival))
                             .filter(|_| reads_at_both || translation.has_stayed(place));
                         let landing = landing.past(read_until.get(&one).max(read_there).copied());
+                        let landing = if *committed > one.1 { landing.of_lost_offset() } else { landing };
                         wanted.push((
                             place,
                             arrival,
