@@ -70,8 +70,8 @@ pub enum LossAction {
     /// Warn that up to so many records may reach the target twice.
     ReportRepeats(u64),
     /// Warn that the target lost these source offsets, which are copied again. It may have lost records of its own too, so ask both
-    /// clusters for [`LossRules::on_target_survey`].
-    ReportCopiedAgain { first_offset: i64, last_offset: i64 },
+    /// clusters for [`LossRules::on_target_survey`]. Its log ended at `kept_end` after the loss, and may have grown since.
+    ReportCopiedAgain { first_offset: i64, last_offset: i64, kept_end: i64 },
     /// The answer contradicts the rejection, so the broker that gave it is probably not the leader any more.
     RefreshMetadata,
 }
@@ -235,12 +235,14 @@ impl LossRules<'_> {
         }
         let (last_offset, repeated_before) =
             (self.replicator.position().source_offset - 1, self.replicator.repeated());
+        let noticed_end = self.replicator.position().noticed_loss.kept_end().unwrap_or(i64::MAX);
         let from = self.replicator.accept_truncated_target(end, self.now_ms);
         let mut actions = self.repeats_since(repeated_before);
         match from {
             Some(first_offset) => {
                 self.leave_out_refused_below(i64::MAX);
-                actions.push(LossAction::ReportCopiedAgain { first_offset, last_offset });
+                let kept_end = noticed_end.min(self.replicator.position().target_offset);
+                actions.push(LossAction::ReportCopiedAgain { first_offset, last_offset, kept_end });
             }
             None => actions.push(LossAction::Record(Loss::new(StateName::Truncated, (-1, last_offset)))),
         }

@@ -395,7 +395,10 @@ fn a_target_that_lost_records_gets_them_again_unless_the_policy_is_stop() {
     let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
     assert_eq!(
         actions,
-        [LossAction::ReportCopiedAgain { first_offset: 80, last_offset: 99 }, LossAction::StorePosition]
+        [
+            LossAction::ReportCopiedAgain { first_offset: 80, last_offset: 99, kept_end: 80 },
+            LossAction::StorePosition
+        ]
     );
 }
 

@@ -45,13 +45,10 @@ struct Question {
 
 impl CopyTask {
     pub(super) fn suspect_target(&mut self, index: usize, suspicion: Suspicion) {
-        // An empty log has raised its own suspicion.
-        if suspicion.kept_end().is_none_or(|end| end > 0) {
-            self.with_partition(index, |copied| {
-                (copied.suspicion, copied.has_seen_target) = (Some(suspicion), true)
-            });
-            self.empty_targets.waiting.insert(index, suspicion);
-        }
+        self.with_partition(index, |copied| {
+            (copied.suspicion, copied.has_seen_target) = (Some(suspicion), true)
+        });
+        self.empty_targets.waiting.insert(index, suspicion);
     }
 
     pub(super) fn on_first_target_end(&mut self, index: usize, log_end: i64) {
@@ -59,6 +56,7 @@ impl CopyTask {
         let position = copied.replicator.position();
         let is_refilling = position.emptied.is_some_and(|emptied| emptied.end() > position.source_offset);
         if !std::mem::replace(&mut copied.has_seen_target, true)
+            && log_end > 0
             && !is_refilling
             && self.context.live.borrow().has_role
         {

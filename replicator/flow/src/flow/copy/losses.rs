@@ -89,7 +89,7 @@ impl CopyTask {
                 "some records may be written twice to the target: Strait cannot tell exactly where to resume replication, because the \
                  source has deleted records or the partition was reset"
             ),
-            LossAction::ReportCopiedAgain { first_offset, last_offset } => {
+            LossAction::ReportCopiedAgain { first_offset, last_offset, kept_end } => {
                 warn!(
                     flow,
                     topic,
@@ -98,7 +98,10 @@ impl CopyTask {
                     to = last_offset,
                     "the target lost records that were already copied, so Strait copies them again"
                 );
-                self.suspect_target(index, Suspicion::Truncated(copied.replicator.position().target_offset));
+                // An empty log has raised its own suspicion.
+                if copied.replicator.position().target_offset > 0 {
+                    self.suspect_target(index, Suspicion::Truncated(kept_end));
+                }
             }
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }
