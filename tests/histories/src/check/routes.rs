@@ -61,10 +61,15 @@ pub(crate) fn carries(facts: &Facts, pair: Pair, topic: Topic) -> bool {
 
 /// A cluster outside the pair of an operation at which the clients work that it is to move.
 pub(crate) fn third_cluster(facts: &Facts, asked: Move) -> Option<Site> {
+    // A failback, or an operation of a derived flow, returns only the topics that have moved to the cluster which it leaves.
+    let is_derived = facts.setup.flows.iter().all(|flow| flow.pair != asked.flow);
+    let returns_from = match asked.operation {
+        Operation::Failback => Some(asked.flow.target),
+        _ => is_derived.then_some(asked.flow.source),
+    };
     let moved = facts.topics.iter().filter(|(topic, state)| {
         asked.operation != Operation::Reverse
-            // A failback returns only the topics that have moved to its target.
-            && (asked.operation != Operation::Failback || state.visited.contains(&asked.flow.target))
+            && returns_from.is_none_or(|site| state.visited.contains(&site))
             && asked.only.is_none_or(|only| only == **topic)
             && carries(facts, asked.flow, **topic)
     });

@@ -434,6 +434,7 @@ fn a_failback_opens_a_second_cluster_only_for_topics_that_have_been_at_its_targe
         facts.topic(Topic::Orders).visited.extend(visited);
         facts.topic(Topic::Orders).producers_at = Site::North;
         assert_eq!(third_cluster(&facts, Move::plain(Operation::Failback, FLOW)), expected);
+        assert_eq!(third_cluster(&facts, Move::plain(Operation::Failover, FLOW.reversed())), expected);
         assert_eq!(third_cluster(&facts, Move::plain(Operation::Promote, FLOW)), Some(Site::North));
     }
 }
