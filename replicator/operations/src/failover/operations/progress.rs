@@ -302,7 +302,7 @@ impl Leg {
     }
 
     /// The topics at the source that came from the target, and that the flow copies back.
-    async fn copies_of_target(&self) -> Result<Vec<String>, NotDone> {
+    pub(super) async fn copies_of_target(&self) -> Result<Vec<String>, NotDone> {
         let Some(target_id) = stored_id(&self.target).await else { return Ok(Vec::new()) };
         let origins = TopicOrigins::of_state(&*self.source_state().await?);
         Ok(origins.copies_from(&target_id).filter(|topic| self.selection.moves(topic)).cloned().collect())

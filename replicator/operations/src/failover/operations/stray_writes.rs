@@ -1,6 +1,6 @@
 //! Notices a split brain: applications that write at the source although clients have moved to the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -156,11 +156,15 @@ impl Watch {
         if !new.is_empty() {
             // After a planned move, even a record with an old timestamp is a stray one if it is behind the copy.
             let is_planned = !self.steps.switch_point()?.is_unplanned;
-            let copied = if is_planned {
-                leg.stored_as(|position| position.source_offset).await?
-            } else {
-                BTreeMap::new()
-            };
+            let mut copied = Offsets::new();
+            if is_planned {
+                copied = leg.stored_as(|position| position.source_offset).await?;
+                // So is any record in a topic that the way back has created.
+                let created = BTreeSet::from_iter(leg.copies_of_target().await?);
+                for place in new.iter().filter(|(topic, _)| created.contains(topic)) {
+                    copied.entry(place.clone()).or_insert(0);
+                }
+            }
             let starts = starts_at(&leg.source, &leg.flow.source, &new).await?;
             let first = leg
                 .source
