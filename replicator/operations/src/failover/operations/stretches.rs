@@ -15,7 +15,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use tokio::sync::OnceCell;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, ends_at, has_topic, read_from};
+use super::progress::{Leg, Offsets, Place, ends_at, has_topic, read_from, selection_of};
 use super::steps::Steps;
 
 /// Divides each partition, and enters the offsets that the target will never get into the ledger and the report.
@@ -31,6 +31,8 @@ pub(super) async fn account(
     // Clients may have failed over to a cluster that was rebuilt since the opposite flow copied from it.
     let (sent, received) = (leg.stored().await?, steps.leg(Direction::Back).await?.newest_stored().await?);
     let (opposite, opened) = (steps.context.applied_flow(&leg.flow.reversed().id()), steps.switch_point()?);
+    // The opposite flow can run for other topics than those that have failed over.
+    let receiving = opposite.as_ref().filter(|flow| !flow.paused).map(selection_of).transpose()?;
     let is_way_back = steps.context.control.is_derived(id);
     let back = steps.context.control.role(&leg.flow.reversed().id());
     let was_target_lost = back.is_held && back.has_unsent;
@@ -58,7 +60,8 @@ pub(super) async fn account(
         facts.sent = sent.map(|at| Point::new(at.source_offset, at.target_offset));
         facts.refills_until = sent.map_or(0, |at| at.refill().end);
         facts.received = received.map(|at| Point::new(at.target_offset, at.source_offset));
-        facts.is_receiving = opposite.as_ref().is_some_and(|flow| !flow.paused);
+        facts.is_receiving =
+            receiving.as_ref().is_some_and(|selection| selection.selects(&remote.0).is_selected());
         facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
         facts.arrived_at = arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1));
         // A configured flow can have run after its target was opened, so only a loss that it or the failover has noticed counts, unless
