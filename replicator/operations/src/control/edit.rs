@@ -166,9 +166,10 @@ impl Control {
         if how.is_external {
             self.add_topics(&configuration, &mut change, (before.as_ref(), after.as_ref())).await;
         }
-        if role.is_held
-            && change.settings.iter().any(|setting| ["topics", "topics_exclude"].contains(&setting.key))
-        {
+        // The patterns may select an added topic already, as after the target has lost its removal.
+        let is_about_topics = matches!(edit, Edit::SelectTopic { .. })
+            || change.settings.iter().any(|setting| ["topics", "topics_exclude"].contains(&setting.key));
+        if role.is_held && is_about_topics {
             change.warnings.push(format!("flow {id} is held by a move, so it copies no further topics yet. Leave the clients of topics that have not moved to {target} where they are"));
         }
         if how.dry_run || change.kind == ChangeKind::Unchanged && records.is_empty() {
