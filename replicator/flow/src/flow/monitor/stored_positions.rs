@@ -7,6 +7,7 @@ use std::time::Duration;
 use strait_client::Cluster;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::topic_origin::TopicOrigins;
 use tokio::time::{Instant, timeout};
 use tracing::debug;
 
@@ -148,10 +149,9 @@ impl<'a> StoredPositions<'a> {
             listed.extend(partitions.map(|partition| (topic.name.clone(), *partition, remote.clone())));
         }
         if let Some(target) = &target
-            && let Ok(Some(unused)) =
-                timeout(READ_LIMIT, self.unused_leftovers(source, target, &listed)).await
+            && let Ok(Some(left_out)) = timeout(READ_LIMIT, self.left_out(source, target, &listed)).await
         {
-            listed.retain(|(topic, ..)| !unused.contains(topic));
+            listed.retain(|(topic, ..)| !left_out.contains(topic));
         }
         let copied: BTreeSet<&str> = positions.keys().map(|(topic, _)| topic.as_str()).collect();
         let search = async {
@@ -172,8 +172,9 @@ impl<'a> StoredPositions<'a> {
         self.listed = Some(Listed { at: Instant::now(), partitions: listed, hidden });
     }
 
-    /// The flow leaves these out on purpose. `None` if there are none, or a cluster does not answer.
-    async fn unused_leftovers(
+    /// The topics that the flow leaves out on purpose: the copies of other topics of its target, and the unused copies of deleted ones.
+    /// `None` if every topic has its remote topic, or a cluster does not answer.
+    async fn left_out(
         &self,
         source: &Cluster,
         target: &Cluster,
@@ -183,10 +184,17 @@ impl<'a> StoredPositions<'a> {
         listed.iter().find(|(.., remote)| !at_target.topics.contains_key(remote))?;
         let mut state = StateTopic::of(source.clone());
         state.exists().await.ok().filter(|exists| *exists)?;
-        let stored = notes::Notes::read(&state).await.ok()?;
+        let mut view = StateView::without_positions();
+        state.catch_up(&mut view, Isolation::OutsideTransactions).await.ok()?;
         let leftovers: Leftovers =
-            notes::document(stored.state(), &self.flow.pair_id(), Leftovers::DOCUMENT).ok()??;
-        leftovers.unused(source, &*source.metadata().await, &at_target).await.ok()
+            notes::document(&view.state, &self.flow.pair_id(), Leftovers::DOCUMENT).ok()?.unwrap_or_default();
+        let mut topics = leftovers.unused(source, &*source.metadata().await, &at_target).await.ok()?;
+        let (origins, target_id) = (TopicOrigins::of_state(&view.state), stored_id(target).await?);
+        let copies = listed
+            .iter()
+            .filter(|(topic, _, remote)| origins.original_at(&target_id, topic, remote).is_some());
+        topics.extend(copies.map(|(topic, ..)| topic.clone()));
+        Some(topics)
     }
 
     async fn positions(&mut self, source_cluster_id: &str, target: Option<Cluster>) -> Positions {
