@@ -143,6 +143,8 @@ pub(crate) struct TopicFacts {
     pub(crate) deleted: Option<(Site, Duration)>,
     /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
     pub(crate) is_deselected: bool,
+    /// The held flows whose targets have lost its removal, so that Strait takes it for moved. Adding it again has brought a warning.
+    pub(crate) awaited_by: BTreeSet<Pair>,
     /// Applications have deleted it at least once.
     pub(crate) was_deleted: bool,
     /// The cluster that its consumers have left, if their last move was a failover.
@@ -348,6 +350,7 @@ impl Facts {
             changed_at: None,
             deleted: None,
             is_deselected: false,
+            awaited_by: BTreeSet::new(),
             was_deleted: false,
             failed_over_from: None,
             copied_at: None,

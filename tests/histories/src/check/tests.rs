@@ -1017,3 +1017,12 @@ fn an_older_value_may_return_only_from_a_rebuilt_cluster_to_which_clients_have_f
         );
     }
 }
+
+#[test]
+fn a_topic_that_was_added_to_a_held_flow_may_wait_only_while_that_flow_rests() {
+    let mut facts = copied(Topic::Orders, &[0]);
+    facts.topic(Topic::Orders).awaited_by.insert(FLOW);
+    assert!(!symptoms(&facts).contains(&Symptom::MissingRecord));
+    show_flow(&mut facts, "running", None);
+    assert!(symptoms(&facts).contains(&Symptom::MissingRecord));
+}
