@@ -11,6 +11,8 @@ pub struct Absence<'a> {
     source: &'a str,
     target: &'a str,
     pub record: Option<&'a ActiveRecord>,
+    /// The pair is known to have no record, because its clients have never moved.
+    pub has_never_moved: bool,
     /// The operation of either flow that has begun and not ended.
     pub running: Option<&'a Operation>,
     /// The flow's own newest operation.
@@ -33,6 +35,7 @@ impl<'a> Absence<'a> {
             source,
             target,
             record: None,
+            has_never_moved: false,
             running: None,
             last: None,
             is_paused: false,
@@ -57,6 +60,8 @@ impl<'a> Absence<'a> {
     pub fn has_left(&self) -> bool {
         match self.own_record() {
             Some(_) => self.is_failed_over(),
+            // A failover that was aborted at once has left its derived flow behind.
+            None if self.has_never_moved => self.is_paused && self.is_derived,
             None => {
                 self.is_paused && self.record.is_some_and(|record| record.writes_at() == Some(self.target))
             }
@@ -168,6 +173,11 @@ mod tests {
         for (absence, expected) in [
             (never, [false, false, false]),
             (Absence { record: Some(&home), ..never }, [false, false, false]),
+            (Absence { is_paused: true, is_derived: true, ..never }, [false, false, false]),
+            (
+                Absence { is_paused: true, is_derived: true, has_never_moved: true, ..never },
+                [true, false, false],
+            ),
             (left, [true, true, true]),
             (copied, [true, false, true]),
             (Absence { last: Some(&widening), ..copied }, [true, true, true]),

@@ -44,10 +44,23 @@ impl FailoverContext {
                 operation.started_at_ms > record.operation_started_at_ms && !operation.steps.is_empty()
             };
             if record.as_ref().is_none_or(is_newer) {
-                record = Some(ActiveRecord::of(&operation, (source, target), record.as_ref()));
+                record = self.record_of(&operation, (source, target), record.as_ref());
             }
         }
         Ok(record)
+    }
+
+    /// A way back can fail over while nobody knows whether clients have ever moved. That is no evidence that they work at its source, so
+    /// the operation has no record until it closes or opens a side.
+    fn record_of(
+        &self,
+        operation: &Operation,
+        ends: (&str, &str),
+        before: Option<&ActiveRecord>,
+    ) -> Option<ActiveRecord> {
+        let record = ActiveRecord::of(operation, ends, before);
+        (before.is_some() || record.since_ms > 0 || !self.control.is_derived(&record.flow()))
+            .then_some(record)
     }
 
     /// Writes what an operation says about the active side to the target of its flow, unless the target already has it.
@@ -57,7 +70,10 @@ impl FailoverContext {
         operation: &Operation,
     ) -> Result<(), ControlError> {
         let before = self.active_record(flow).ok().flatten();
-        let mut record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
+        let Some(mut record) = self.record_of(operation, (&flow.source, &flow.target), before.as_ref())
+        else {
+            return Ok(());
+        };
         for alias in [&flow.source, &flow.target] {
             record.cluster_ids.extend(self.status.cluster_id(alias).map(|id| (alias.clone(), id)));
         }

@@ -105,6 +105,11 @@ impl FailoverOperations {
             .and_then(|topic| self.home_of_uncopied(&known, topic))
             .transpose()?;
         let (writes, groups) = match &record {
+            // Clients that have never moved work at the source of the configured flow, whose target must confirm that.
+            None if self.context.control.is_derived(&known.id()) => {
+                self.context.active_record(&known.reversed())?;
+                (Some(known.target.as_str()), known.target.as_str())
+            }
             None => (Some(known.source.as_str()), known.source.as_str()),
             Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
             Some(record) => {
