@@ -18,6 +18,7 @@ use super::known_state::KnownState;
 use super::outcome::NotDone;
 use super::progress::{Offsets, Place, named, producers_in, read_each, starts_at};
 use super::steps::Steps;
+use super::unsent;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
 use crate::failover::records::NO_PRODUCER_ID;
@@ -179,6 +180,19 @@ impl Watch {
                 behind_copy
                     .extend(copy_end.filter(|end| *end < first).map(|end| (place.clone(), end..first)));
                 self.seen.insert(place, first);
+            }
+            if !behind_copy.is_empty() {
+                // The flow may have stopped without storing its last position.
+                let ends = Offsets::from_iter(
+                    behind_copy.iter().map(|(place, offsets)| (place.clone(), offsets.end)),
+                );
+                let producers = Arc::new(leg.producers_at_source().await?);
+                let copied =
+                    unsent::copied_until(&leg, (&starts, &ends), &producers, &BTreeMap::new(), None).await?;
+                for (place, offsets) in &mut behind_copy {
+                    offsets.start = copied.get(place).map_or(offsets.start, |end| offsets.start.max(*end));
+                }
+                behind_copy.retain(|(_, offsets)| !offsets.is_empty());
             }
             // A move does not wait for a position that would pass only aborted records.
             let leg = &leg;

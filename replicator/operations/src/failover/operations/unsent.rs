@@ -241,7 +241,7 @@ async fn readable_ends(leg: &Leg, topics: &[String], flows: &BTreeSet<i64>) -> R
 }
 
 /// For each partition of the source, the offset after the last record that the target has.
-async fn copied_until(
+pub(super) async fn copied_until(
     leg: &Leg,
     (starts, ends): (&Offsets, &Offsets),
     producers: &Arc<BTreeSet<i64>>,
