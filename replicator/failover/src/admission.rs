@@ -18,6 +18,8 @@ pub struct Elsewhere {
     pub are_failing_back: bool,
     /// An operation is still taking them from there to the origin, which may lack the offsets of their groups.
     pub are_arriving: bool,
+    /// An operation of any kind is still taking them there.
+    pub are_leaving: bool,
 }
 
 impl Elsewhere {
@@ -31,6 +33,7 @@ impl Elsewhere {
         let away = towards_clients(links, destination).map(|link| Self {
             have_left: link.kind == LinkKind::Outbound,
             are_failing_back: link.departing_by == Some(OperationKind::Failback),
+            are_leaving: link.departing_by.is_some(),
             ..at(&link)
         });
         away.or_else(|| {

@@ -410,9 +410,10 @@ impl FailoverOperations {
             copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic));
         admission.circling_topic = around.circling_topic(flow, moving).cloned();
         if scoped.kind == OperationKind::Promote {
-            if !scoped.options.force {
-                admission.elsewhere.extend(around.closed_at_destination(scoped, copied).await);
-            }
+            let closed = around.closed_at_destination(scoped, copied).await;
+            admission
+                .elsewhere
+                .extend(closed.into_iter().filter(|one| !scoped.options.force || one.are_leaving));
             let waiting = Waiting::of(&self.context, flow, &scoped.moving())
                 .map_err(|error| OperationError::Target(error.reason))?;
             admission.waiting_records = (!waiting.is_incomplete).then(|| waiting.records());
