@@ -195,15 +195,21 @@ async fn choose(
     Ok(chosen)
 }
 
-/// The log start of each remote partition that home needs again, because it has lost all its records together with a running failback.
+/// The log start of each remote partition that home needs again, because it has lost all its records during a planned move.
 async fn emptied_during_move(
     steps: &Steps,
-    Starting { leg, direction, .. }: &Starting,
+    Starting { leg, opposite, direction, repair, .. }: &Starting,
     home_ends: &Offsets,
     remote_ends: &Offsets,
 ) -> Result<Offsets, NotDone> {
-    let operation = steps.context.control.operation(&steps.id);
-    if *direction == Direction::Back || !operation.is_some_and(|one| one.has_lost_result(Step::DrainBack)) {
+    let is_emptied = match direction {
+        // The target stores the operation, which it has then lost too.
+        Direction::Forward => {
+            steps.context.control.operation(&steps.id).is_some_and(|one| one.has_lost_result(Step::DrainBack))
+        }
+        Direction::Back => repair.is_none() && home_ends.is_empty() && opposite.is_source_emptied().await?,
+    };
+    if !is_emptied {
         return Ok(Offsets::new());
     }
     let is_empty =
