@@ -92,8 +92,12 @@ impl<'a> Absence<'a> {
             && self.running.map_or_else(|| !self.is_copied_back(), |_| self.is_reversing())
     }
 
+    /// A failback that follows a failover directly does the work of a reverse first.
     fn is_reversing(&self) -> bool {
-        self.running.is_some_and(|running| running.kind == OperationKind::Reverse)
+        self.running.is_some_and(|running| match running.kind {
+            OperationKind::Failback => !running.reverse_ran && !self.is_copied_back(),
+            kind => kind == OperationKind::Reverse,
+        })
     }
 
     /// Whether the flow must leave groups alone. An operation that moves them commits their offsets itself, and the flow would move them
@@ -160,7 +164,8 @@ mod tests {
         let (own, home) = (away(("east", "west")), ActiveRecord::of(&begun(Promote), ("east", "west"), None));
         let opposite = ActiveRecord::of(&begun(Promote), ("west", "east"), None);
         let split = ActiveRecord { moved_topics: ["a".to_owned()].into(), ..home.clone() };
-        let (reverse, failback) = (begun(Reverse), begun(Failback));
+        let (reverse, direct) = (begun(Reverse), Operation { reverse_ran: false, ..begun(Failback) });
+        let failback = Operation { reverse_ran: true, ..begun(Failback) };
         let widening = Operation {
             id: own.operation.clone(),
             already_moved: ["a".to_owned()].into(),
@@ -183,6 +188,8 @@ mod tests {
             (Absence { last: Some(&widening), ..copied }, [true, true, true]),
             (Absence { running: Some(&reverse), ..copied }, [true, true, true]),
             (Absence { running: Some(&failback), ..left }, [true, false, true]),
+            (Absence { running: Some(&direct), ..left }, [true, true, true]),
+            (Absence { running: Some(&direct), ..copied }, [true, false, true]),
             (Absence { record: Some(&home), running: Some(&failback), ..never }, [false, false, true]),
             (Absence { record: Some(&split), ..never }, [false, true, false]),
             (Absence { record: Some(&split), ..copied }, [false, false, false]),
