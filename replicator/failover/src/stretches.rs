@@ -15,7 +15,7 @@ pub struct Whereabouts {
     pub log: Range<i64>,
     /// The offset behind the last record of home that was copied.
     pub copied_until: i64,
-    /// Home has lost records, so the other facts are about an earlier log.
+    /// Home has lost records, so the other facts hold only before `copied_until`.
     pub is_damaged: bool,
     /// The stored position of the flow from home.
     pub sent: Option<Point>,
@@ -61,7 +61,8 @@ impl Whereabouts {
 
     /// The first offset that the remote partition has lost. [`Self::stretches`] needs its counterpart at home.
     pub fn remote_loss(&self) -> Option<i64> {
-        let common = self.common().filter(|_| self.may_lack_records())?;
+        let has_earlier_records = !self.is_damaged || self.log.start < self.copied_until;
+        let common = self.common().filter(|_| self.is_unplanned && has_earlier_records)?;
         self.remote_end.filter(|end| *end < common.remote)
     }
 
@@ -82,8 +83,14 @@ impl Whereabouts {
 
     /// `kept_until` is the counterpart of [`Self::remote_loss`], if an offset map has it.
     pub fn stretches(&self, kept_until: Option<i64>) -> Stretches {
+        let truncated = self.remote_loss().zip(self.common()).and_then(|(end, common)| {
+            unless_empty(kept_until.filter(|_| end > 0).unwrap_or(0).max(self.log.start)..common.home)
+        });
         if self.is_damaged {
-            return Stretches { unsent_from: self.copied_until, ..Stretches::default() };
+            // Both clusters may have lost records, and home still has those before its damage.
+            let lost_remotely =
+                truncated.and_then(|lost| unless_empty(lost.start..lost.end.min(self.copied_until)));
+            return Stretches { gone: None, lost_remotely, unsent_from: self.copied_until };
         }
         // A move that a failover has interrupted may not have noted where home ended.
         let copies_end = self.received.filter(|_| !self.is_receiving).map(|at| at.home);
@@ -97,9 +104,6 @@ impl Whereabouts {
         let explained_until =
             self.received.map(|at| at.home).max(self.arrived_at).unwrap_or(0).max(unsent_from);
         let is_followed = !self.is_receiving && (self.sent.is_some() || self.arrived_at.is_some());
-        let truncated = self.remote_loss().zip(self.common()).and_then(|(end, common)| {
-            unless_empty(kept_until.filter(|_| end > 0).unwrap_or(0).max(self.log.start)..common.home)
-        });
         Stretches {
             gone: unless_empty(explained_until..self.log.start).filter(|_| is_followed),
             lost_remotely: truncated
@@ -160,6 +164,12 @@ mod tests {
             (Whereabouts { refills_until: 28, ..intact() }, None, Some(20..28)),
             (Whereabouts { refills_until: 28, arrived_at: Some(23), ..intact() }, None, Some(20..23)),
             (Whereabouts { refills_until: 28, remote_end: Some(22), ..intact() }, Some(17), Some(17..28)),
+            (
+                Whereabouts { remote_end: Some(0), is_damaged: true, copied_until: 7, ..intact() },
+                None,
+                Some(0..7),
+            ),
+            (Whereabouts { remote_end: Some(0), is_damaged: true, copied_until: 0, ..intact() }, None, None),
             (never_sent(), None, None),
             (Whereabouts { remote_end: Some(11), ..never_sent() }, Some(9), Some(9..10)),
             (Whereabouts { remote_end: Some(11), is_receiving: true, ..never_sent() }, Some(9), None),
