@@ -521,6 +521,17 @@ impl Facts {
         }
     }
 
+    /// A cluster loses its copy of a topic that was deleted, and keeps the offsets that were synced to it. Kafka has deleted those at
+    /// the source, so no sync can correct them.
+    pub(crate) fn excuse_orphaned_offsets(&mut self, topic: Topic, site: Site) {
+        let synced = self.committed.keys().filter(|(_, log)| log.site == site && log.is_of(topic));
+        for (group, _) in synced.filter(|_| self.topics[&topic].was_deleted) {
+            if let Some(reader) = self.readers.get_mut(&(*group, topic)) {
+                reader.may_skip |= reader.committed.is_none();
+            }
+        }
+    }
+
     /// A damaged cluster may hold an outdated offset of a group that a report names as not moved, or as not rewound.
     pub(crate) fn excuse_named_groups(&mut self, gaps: &[String]) {
         let gaps = if self.has(Circumstance::Damage) { gaps } else { &[] };

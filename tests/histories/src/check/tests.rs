@@ -1026,3 +1026,15 @@ fn a_topic_that_was_added_to_a_held_flow_may_wait_only_while_that_flow_rests() {
     show_flow(&mut facts, "running", None);
     assert!(symptoms(&facts).contains(&Symptom::MissingRecord));
 }
+
+#[test]
+fn a_synced_offset_is_orphaned_only_if_its_group_has_not_committed_since_a_deletion() {
+    for (was_deleted, has_committed) in [(true, false), (true, true), (false, false)] {
+        let (mut facts, reader) = (healthy(Topic::Orders), (Group::Billing, Topic::Orders));
+        facts.topic(Topic::Orders).was_deleted = was_deleted;
+        facts.readers.entry(reader).or_default().committed = has_committed.then_some((Duration::ZERO, East));
+        facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), 2);
+        facts.excuse_orphaned_offsets(Topic::Orders, West);
+        assert_eq!(facts.readers[&reader].may_skip, was_deleted && !has_committed);
+    }
+}

@@ -150,6 +150,7 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
         for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.may_skip |= has_consumers;
         }
+        facts.excuse_orphaned_offsets(topic, site);
     }
     for id in cleaned {
         facts.records[id].destroyed_at.remove(&site);
