@@ -314,6 +314,8 @@ pub(crate) struct Facts {
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have lost data.
     pub(crate) damaged: BTreeSet<Site>,
+    /// Those of them whose damage was not limited to one topic of the applications.
+    pub(crate) wholly_damaged: BTreeSet<Site>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
     /// The flows whose clients have failed over to such a cluster.
@@ -397,6 +399,7 @@ impl Facts {
             named: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
             damaged: BTreeSet::new(),
+            wholly_damaged: BTreeSet::new(),
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
             notes: BTreeSet::new(),
@@ -519,6 +522,11 @@ impl Facts {
         for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.may_miss.extend(&lost);
         }
+    }
+
+    /// Whether the flow still rests, and takes the topic for moved because its target has lost the topic's removal.
+    pub(super) fn is_awaited(&self, topic: Topic, flow: Pair) -> bool {
+        self.topics[&topic].awaited_by.contains(&flow) && self.status.of(flow).all(FlowStatus::is_resting)
     }
 
     /// A cluster loses its copy of a topic that was deleted, and keeps the offsets that were synced to it. Kafka has deleted those at

@@ -28,7 +28,7 @@ fn wrong_side(facts: &Facts, sets: &[Protection], flow: Pair) -> Option<String> 
     facts
         .topics
         .iter()
-        .filter(|(_, state)| state.changed_at.is_some() && state.awaited_by.is_empty())
+        .filter(|(topic, state)| state.changed_at.is_some() && !facts.is_awaited(**topic, flow))
         .find_map(|(topic, state)| {
             let mut of_flow = sets.iter().filter(|set| set.pair() == flow);
             let named = of_flow
@@ -57,7 +57,7 @@ fn wrong_active_cluster(facts: &Facts) -> Option<String> {
     facts.status.active_topics.iter().find_map(|(flow, topic, active)| {
         let state = &facts.topics[topic];
         let (named, actual) = ((active.cluster, active.groups_cluster), (Some(state.producers_at), state.consumers_at));
-        (state.changed_at.is_some() && state.awaited_by.is_empty() && named != actual).then(|| {
+        (state.changed_at.is_some() && !facts.is_awaited(*topic, *flow) && named != actual).then(|| {
             format!("{flow} sends the producers and consumers of {topic} to {named:?}, and they work at {actual:?}")
         })
     })

@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
-use super::{
-    Circumstance, Facts, Failure, Fate, FlowStatus, Log, LogId, RecordId, Symptom, Written, written_name,
-};
+use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
 use crate::history::{Flow, Naming, Pair, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
@@ -44,7 +42,6 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
         let present: BTreeSet<RecordId> = to.into_iter().flat_map(Log::records).collect();
         from.records().filter(|id| !present.contains(id)).collect()
     };
-    let is_resting = facts.status.of(route.pair()).all(FlowStatus::is_resting);
     absent.retain(|id| {
         let record = &facts.records[*id];
         // Kafka stores log start offsets only once a minute, so a crash can bring deleted records back,
@@ -55,7 +52,7 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
             || record.not_expected_at.contains(&route.to.site)
             || named.contains(id)
             || has_come_back
-            || is_resting && facts.topics[&record.topic].awaited_by.contains(&route.pair())
+            || facts.is_awaited(record.topic, route.pair())
             || record.log == route.to && was_recreated(facts, &route.to);
         record.fate == Fate::Acknowledged && !is_excused && !is_filtered(facts, route, record)
     });
@@ -337,7 +334,8 @@ fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)
 /// which has never had the newer one. The cluster that they have left gets the value with which they work.
 fn follows_rebuilt_cluster(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
     let home = &facts.records[older].log;
-    facts.has(Circumstance::Graph)
+    let mut third_logs = facts.logs.keys().filter(|other| ![log.site, home.site].contains(&other.site));
+    third_logs.any(|third| facts.ever_in(third).any(|record| record == older))
         && facts.failovers_to_rebuilt.contains(&Pair { source: log.site, target: home.site })
         && facts.ever_in(home).all(|record| record != newer)
 }

@@ -1009,7 +1009,7 @@ fn an_older_value_may_return_only_from_a_rebuilt_cluster_to_which_clients_have_f
         (facts.records[2].log, facts.records[2].stay) = (log_id(West, Topic::Prices), 1);
         set_log(&mut facts, East, 0, &[1]);
         set_log(&mut facts, West, 0, &[2, 1]);
-        facts.circumstances.extend(has_third_cluster.then_some(Circumstance::Graph));
+        set_log(&mut facts, Site::North, 0, if has_third_cluster { &[1] } else { &[] });
         facts.failovers_to_rebuilt.extend(has_failed_over.then_some(FLOW.reversed()));
         assert_eq!(
             symptoms(&facts).contains(&Symptom::OldValueWins),

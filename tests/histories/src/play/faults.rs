@@ -131,6 +131,7 @@ async fn forget_unstored_moves(stage: &Stage) -> Result<()> {
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.circumstances.insert(Circumstance::Damage);
     facts.damaged.insert(site);
+    facts.wholly_damaged.extend(only.is_none().then_some(site));
     facts.stay += 1;
     facts.forget_unseen_strays(site, only);
     // A flow that has lost its positions begins at `latest` again.
@@ -150,7 +151,9 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
         for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.may_skip |= has_consumers;
         }
-        facts.excuse_orphaned_offsets(topic, site);
+        if only.is_some() {
+            facts.excuse_orphaned_offsets(topic, site);
+        }
     }
     for id in cleaned {
         facts.records[id].destroyed_at.remove(&site);

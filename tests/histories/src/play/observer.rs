@@ -215,7 +215,7 @@ impl Observer {
         let facts = &mut *facts.borrow_mut();
         facts.note_report(flow, report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-        if running.asked.operation == Operation::Failover && facts.rebuilt.contains(&flow.target) {
+        if is_done && running.asked.operation == Operation::Failover && facts.rebuilt.contains(&flow.target) {
             facts.failovers_to_rebuilt.insert(flow);
         }
         facts

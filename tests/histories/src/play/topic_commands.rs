@@ -56,7 +56,7 @@ pub(super) async fn change_topic(
             && answer
                 .as_ref()
                 .is_ok_and(|change| change["warnings"].to_string().contains("is held by a move"));
-        let is_removal_lost = stays_behind && facts.damaged.contains(&flow.target);
+        let is_removal_lost = stays_behind && facts.wholly_damaged.contains(&flow.target);
         facts.topic(topic).awaited_by.extend(is_removal_lost.then_some(flow));
         facts.each_record(Some(topic), |record| {
             record
