@@ -74,6 +74,9 @@ impl PartitionFacts {
     pub fn start(&self) -> Option<Start> {
         let at = |remote_offset| Start { remote_offset, refills: false, repeated: 0 };
         let Some(copied) = self.copied else {
+            if let Some(lost) = self.lost.filter(|_| self.returned.is_none() && !self.keeps_offsets) {
+                return Some(Start { remote_offset: lost.remote, refills: true, repeated: 0 });
+            }
             // If applications have created the topic at both clusters, a flow without a position would refuse to shift its offsets.
             let start = match self.keeps_offsets && self.home_end > 0 {
                 true => Some(0),

@@ -105,7 +105,20 @@ async fn choose(
         true => opposite.ends(&opposite.topics().await?, IsolationLevel::ReadCommitted).await?,
         false => Offsets::new(),
     };
-    let emptied = emptied_during_move(steps, starting, home_ends, &remote_ends).await?;
+    let mut emptied = emptied_during_move(steps, starting, home_ends, &remote_ends).await?;
+    let home_of = |(topic, partition): &Place| (leg.remote_topic(topic), *partition);
+    // A rebuilt home also needs the copies in a partition whose positions the remote cluster has lost, as it can in a power loss.
+    let unrecorded = remote_ends.iter().filter(|(remote, end)| {
+        let home = home_of(remote);
+        **end > 0
+            && !copied.contains_key(&home)
+            && !begun.contains_key(remote)
+            && home_ends.get(&home) <= Some(&0)
+    });
+    let unrecorded = Vec::from_iter(unrecorded.map(|(remote, _)| remote.clone()));
+    if starting.refill().is_some_and(|repair| repair.is_rebuilt) && !unrecorded.is_empty() {
+        emptied.extend(starts_at(&leg.source, &leg.flow.source, &unrecorded).await?);
+    }
     let is_new_cluster = opposite.stored_topics().await?.is_empty();
     let recreated = recreated_partitions(opposite).await?;
     let mut of_flow = PartitionFacts::default();
@@ -115,8 +128,9 @@ async fn choose(
     of_flow.was_copying = starting.was_copying;
     of_flow.begins_at_latest = lacks_latest_ends(&leg.flow, &*leg.target_state().await?);
     of_flow.can_recopy = !steps.context.control.is_derived(&leg.flow.id());
-    let returning = remote_ends.keys().filter(|_| of_flow.begins_at_latest);
-    let returning = Vec::from_iter(returning.map(|(topic, partition)| (leg.remote_topic(topic), *partition)));
+    let returning =
+        remote_ends.keys().filter(|remote| of_flow.begins_at_latest || emptied.contains_key(remote));
+    let returning = Vec::from_iter(returning.map(home_of));
     let (mut chosen, mut copied_twice) = (Chosen::default(), Offsets::new());
     for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys()).chain(&returning)) {
         let remote = (opposite.remote_topic(&place.0), place.1);
