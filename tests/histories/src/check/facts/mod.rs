@@ -1,257 +1,25 @@
 //! Everything that the checker knows: what clients were told, what the clusters hold, and what Strait has said.
 
+mod applications;
+mod calm;
+mod logs;
+mod status;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::{Duration, SystemTime};
 
 use strait_client::Acl;
 
-use super::answers::Protection;
+use self::applications::{Reader, Right, TopicFacts};
+pub(super) use self::calm::Calm;
+use self::calm::SYNC_TIME;
+pub(crate) use self::logs::{Entry, Fate, Log, LogId, RecordId, Written};
+pub(crate) use self::status::Named;
+use self::status::Status;
 use super::schemas::SchemaFacts;
-use super::{ActiveSide, Circumstance, Failure, FlowStatus, PartitionStatus, Readiness};
+use super::{Circumstance, Failure, FlowStatus};
 use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
-
-/// After this long without a disturbance, Strait has synced every earlier offset and ACL. Its longest interval is 10 s.
-const SYNC_TIME: Duration = Duration::from_secs(15);
-
-/// The place of a record in `Facts::records`. The record carries it in a header.
-pub(crate) type RecordId = usize;
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct LogId {
-    pub(crate) site: Site,
-    pub(crate) name: String,
-    pub(crate) partition: i32,
-}
-
-impl LogId {
-    pub(crate) fn is_of(&self, topic: Topic) -> bool {
-        Topic::named(&self.name) == Some(topic)
-    }
-}
-
-impl fmt::Display for LogId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{} at {}", self.name, self.partition, self.site)
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Entry {
-    pub(crate) offset: i64,
-    /// `None` if no application wrote it.
-    pub(crate) record: Option<RecordId>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Log {
-    /// What a consumer with `read_committed` gets.
-    pub(crate) entries: Vec<Entry>,
-    /// The records of aborted and open transactions.
-    pub(crate) uncommitted: Vec<Entry>,
-    /// Applications never compress.
-    pub(crate) has_compressed_records: bool,
-    /// By offset.
-    pub(crate) schema_ids: BTreeMap<i64, i64>,
-}
-
-impl Log {
-    pub(crate) fn records(&self) -> impl DoubleEndedIterator<Item = RecordId> {
-        self.entries.iter().filter_map(|entry| entry.record)
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
-    Unknown,
-    Acknowledged,
-    Aborted,
-}
-
-/// A record that an application has tried to write.
-#[derive(Clone, Debug)]
-pub(crate) struct Written {
-    pub(crate) topic: Topic,
-    pub(crate) log: LogId,
-    pub(crate) offset: Option<i64>,
-    pub(crate) fate: Fate,
-    pub(crate) at: Duration,
-    /// The value of `Facts::stay` when its producer began.
-    pub(crate) stay: u32,
-    pub(crate) key: u8,
-    pub(crate) is_tombstone: bool,
-    /// A flow with a filter drops it.
-    pub(crate) is_private: bool,
-    /// No cluster has to have it, for example because its topic was deleted.
-    pub(crate) is_optional: bool,
-    /// It may have been destroyed where Strait could not see it.
-    pub(crate) may_vanish: bool,
-    /// A daemon has had time to ask for the end of its log.
-    pub(crate) was_measurable: bool,
-    /// An operator has asked for it to be copied again.
-    pub(crate) may_repeat: bool,
-    /// The clusters that have lost it, and that nothing is meant to refill.
-    pub(crate) not_expected_at: BTreeSet<Site>,
-    /// The clusters that had it when their log was deleted on purpose.
-    pub(crate) deleted_at: BTreeSet<Site>,
-    /// The clusters that may have lost it in another way, such as by damage or retention.
-    pub(crate) destroyed_at: BTreeSet<Site>,
-}
-
-impl Written {
-    pub(crate) fn new(topic: Topic, log: LogId, stay: u32, at: Duration) -> Self {
-        let (offset, key, is_tombstone, is_private, is_optional, may_vanish, may_repeat, not_expected_at) =
-            Default::default();
-        Self {
-            topic,
-            log,
-            offset,
-            fate: Fate::Unknown,
-            was_measurable: false,
-            at,
-            stay,
-            key,
-            is_tombstone,
-            is_private,
-            is_optional,
-            may_vanish,
-            may_repeat,
-            not_expected_at,
-            deleted_at: BTreeSet::new(),
-            destroyed_at: BTreeSet::new(),
-        }
-    }
-
-    /// Orders the records of a partition from the oldest to the newest, across moves.
-    pub(super) fn age_rank(&self) -> (u32, Option<i64>) {
-        (self.stay, self.offset)
-    }
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct TopicFacts {
-    pub(crate) producers_at: Site,
-    pub(crate) consumers_at: Site,
-    /// The clusters to which its producers have moved, and from which they have not failed back.
-    pub(crate) visited: BTreeSet<Site>,
-    /// Strait has closed the old side, and not yet opened the new one.
-    pub(crate) is_closed: bool,
-    /// When it was created or last got a partition. `None` while it does not exist.
-    pub(crate) changed_at: Option<Duration>,
-    /// Where and when it was deleted, unless something has happened since that may rightly bring it back.
-    pub(crate) deleted: Option<(Site, Duration)>,
-    /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
-    pub(crate) is_deselected: bool,
-    /// The held flows whose targets have lost its removal, so that Strait takes it for moved. Adding it again has brought a warning.
-    pub(crate) awaited_by: BTreeSet<Pair>,
-    /// Applications have deleted it at least once.
-    pub(crate) was_deleted: bool,
-    /// The cluster that its consumers have left, if their last move was a failover.
-    pub(crate) failed_over_from: Option<Site>,
-    /// When a flow was last seen copying it.
-    pub(crate) copied_at: Option<Duration>,
-    /// When an operator last reset a flow to its earliest record.
-    pub(crate) reset_at: Option<Duration>,
-    /// The permissions that are certain.
-    pub(crate) rights: BTreeMap<User, Right>,
-    /// Those that have stayed at a cluster, because clients failed over before the topic was ever copied.
-    pub(crate) rights_left_behind: BTreeMap<(Site, User), Right>,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Right {
-    pub(crate) operations: &'static [i8],
-    pub(crate) changed_at: Duration,
-    /// It was granted where the user already had it, after a failover that may have missed its revocation at the old side.
-    pub(crate) is_invisible: bool,
-}
-
-impl Right {
-    pub(super) fn allows(&self, operation: i8) -> bool {
-        self.operations.contains(&operation) || self.operations.contains(&super::acl::ALL)
-    }
-}
-
-/// A group's progress in one topic.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Reader {
-    pub(crate) read: BTreeSet<RecordId>,
-    /// When and where it last committed. `None` if the offsets may have expired, or were lost in a failover.
-    pub(crate) committed: Option<(Duration, Site)>,
-    /// When a cluster could first tell that the group reads the topic: at its first join, or else at its first commit.
-    pub(crate) known_since: Option<SystemTime>,
-    /// For a group without members: its first commit after a pause, in which nothing showed that it was still reading.
-    pub(crate) resumed_at: Option<SystemTime>,
-    /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
-    pub(crate) may_skip: bool,
-    /// The records that existed when a report said that the group was not moved, or that its cluster lacked when it arrived there.
-    pub(crate) may_miss: BTreeSet<RecordId>,
-    /// The offsets between the end of each log and the group's commit, when a report said that the group could not be rewound.
-    pub(crate) not_rewound: BTreeMap<LogId, std::ops::Range<i64>>,
-}
-
-/// Source offsets that Strait has named as lost or unsent.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Named {
-    pub(crate) flow: Pair,
-    pub(crate) log: LogId,
-    pub(crate) first_offset: i64,
-    pub(crate) last_offset: i64,
-    /// `None` if a report counts the records as unsent.
-    pub(crate) reason: Option<String>,
-}
-
-/// What the running daemons say now.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Status {
-    /// With the number of the daemon.
-    pub(crate) flows: Vec<(usize, FlowStatus)>,
-    pub(crate) partitions: Vec<(Pair, PartitionStatus)>,
-    pub(crate) active: BTreeMap<Pair, ActiveSide>,
-    /// Only at the end of a history.
-    pub(crate) readiness: Vec<(usize, Pair, Readiness)>,
-    /// The sets of topics of each daemon, likewise.
-    pub(crate) health: Vec<Vec<Protection>>,
-    /// What each flow from east names as the active cluster of each topic, likewise.
-    pub(crate) active_topics: Vec<(Pair, Topic, ActiveSide)>,
-}
-
-impl Status {
-    pub(crate) fn of(&self, pair: Pair) -> impl Iterator<Item = &FlowStatus> {
-        self.flows.iter().map(|(_, flow)| flow).filter(move |flow| flow.pair() == pair)
-    }
-}
-
-/// How long nothing has disturbed the copy.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Calm {
-    since: Option<Duration>,
-    /// Everything before this time is synced.
-    synced_until: Option<Duration>,
-}
-
-impl Calm {
-    pub(crate) fn note(&mut self, is_calm: bool, now: Duration) {
-        self.note_without_sync(is_calm, now);
-        if self.has_lasted(SYNC_TIME, now) {
-            self.synced_until = Some(now - SYNC_TIME);
-        }
-    }
-
-    /// The same while no flow leaves the cluster at which clients work.
-    pub(crate) fn note_without_sync(&mut self, is_calm: bool, now: Duration) {
-        self.since = is_calm.then(|| self.since.unwrap_or(now));
-    }
-
-    pub(crate) fn has_lasted(&self, time: Duration, now: Duration) -> bool {
-        self.since.is_some_and(|since| now >= since + time)
-    }
-
-    pub(crate) fn has_synced(&self, change: Duration) -> bool {
-        self.synced_until.is_some_and(|until| change <= until)
-    }
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
@@ -303,7 +71,7 @@ pub(crate) struct Facts {
     /// The clusters of two-way pairs about which a report has said that their lost records are not restored.
     unrestored: BTreeSet<Site>,
     /// The logs from which records were deleted before Strait had had time to look at them.
-    pub(super) hastily_deleted: BTreeSet<LogId>,
+    pub(in crate::check) hastily_deleted: BTreeSet<LogId>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
     pub(crate) may_repeat_at: BTreeSet<Site>,
     /// The flows that have ever copied without a producer id.
@@ -435,7 +203,7 @@ impl Facts {
         self.circumstances.contains(&circumstance)
     }
 
-    pub(super) fn has_log(&self, site: Site, topic: Topic) -> bool {
+    pub(in crate::check) fn has_log(&self, site: Site, topic: Topic) -> bool {
         self.logs.keys().any(|log| log.site == site && log.is_of(topic))
     }
 
@@ -525,7 +293,7 @@ impl Facts {
     }
 
     /// Whether the flow still rests, and takes the topic for moved because its target has lost the topic's removal.
-    pub(super) fn is_awaited(&self, topic: Topic, flow: Pair) -> bool {
+    pub(in crate::check) fn is_awaited(&self, topic: Topic, flow: Pair) -> bool {
         self.topics[&topic].awaited_by.contains(&flow) && self.status.of(flow).all(FlowStatus::is_resting)
     }
 
@@ -797,7 +565,7 @@ impl Facts {
         logs().flat_map(|(id, _)| self.ever_in(id)).filter(is_cleaned).collect()
     }
 
-    pub(super) fn ever_at(
+    pub(in crate::check) fn ever_at(
         &self,
         log: &LogId,
         offsets: RangeInclusive<i64>,
@@ -810,12 +578,12 @@ impl Facts {
             .map(|(_, record)| *record)
     }
 
-    pub(super) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
+    pub(in crate::check) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
         self.ever_at(log, 0..=i64::MAX)
     }
 
     /// The records that have ever been at another cluster than the one that accepted them.
-    pub(super) fn ever_copied(&self) -> BTreeSet<RecordId> {
+    pub(in crate::check) fn ever_copied(&self) -> BTreeSet<RecordId> {
         let copies = self
             .seen
             .keys()
@@ -823,7 +591,7 @@ impl Facts {
         copies.collect()
     }
 
-    pub(super) fn named_records(&self) -> BTreeSet<RecordId> {
+    pub(in crate::check) fn named_records(&self) -> BTreeSet<RecordId> {
         self.named
             .iter()
             .flat_map(|named| self.ever_at(&named.log, named.first_offset..=named.last_offset))
@@ -831,7 +599,7 @@ impl Facts {
     }
 
     /// Says which record this is, for the message of a failure.
-    pub(super) fn describe(&self, id: RecordId) -> String {
+    pub(in crate::check) fn describe(&self, id: RecordId) -> String {
         let Written { log, offset, .. } = &self.records[id];
         format!(
             "record {id} (written to {log}{})",

@@ -1,0 +1,121 @@
+//! The records that applications have written, and the logs that hold them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
+
+use crate::history::{Site, Topic};
+
+/// The place of a record in `Facts::records`. The record carries it in a header.
+pub(crate) type RecordId = usize;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LogId {
+    pub(crate) site: Site,
+    pub(crate) name: String,
+    pub(crate) partition: i32,
+}
+
+impl LogId {
+    pub(crate) fn is_of(&self, topic: Topic) -> bool {
+        Topic::named(&self.name) == Some(topic)
+    }
+}
+
+impl fmt::Display for LogId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{} at {}", self.name, self.partition, self.site)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Entry {
+    pub(crate) offset: i64,
+    /// `None` if no application wrote it.
+    pub(crate) record: Option<RecordId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Log {
+    /// What a consumer with `read_committed` gets.
+    pub(crate) entries: Vec<Entry>,
+    /// The records of aborted and open transactions.
+    pub(crate) uncommitted: Vec<Entry>,
+    /// Applications never compress.
+    pub(crate) has_compressed_records: bool,
+    /// By offset.
+    pub(crate) schema_ids: BTreeMap<i64, i64>,
+}
+
+impl Log {
+    pub(crate) fn records(&self) -> impl DoubleEndedIterator<Item = RecordId> {
+        self.entries.iter().filter_map(|entry| entry.record)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Unknown,
+    Acknowledged,
+    Aborted,
+}
+
+/// A record that an application has tried to write.
+#[derive(Clone, Debug)]
+pub(crate) struct Written {
+    pub(crate) topic: Topic,
+    pub(crate) log: LogId,
+    pub(crate) offset: Option<i64>,
+    pub(crate) fate: Fate,
+    pub(crate) at: Duration,
+    /// The value of `Facts::stay` when its producer began.
+    pub(crate) stay: u32,
+    pub(crate) key: u8,
+    pub(crate) is_tombstone: bool,
+    /// A flow with a filter drops it.
+    pub(crate) is_private: bool,
+    /// No cluster has to have it, for example because its topic was deleted.
+    pub(crate) is_optional: bool,
+    /// It may have been destroyed where Strait could not see it.
+    pub(crate) may_vanish: bool,
+    /// A daemon has had time to ask for the end of its log.
+    pub(crate) was_measurable: bool,
+    /// An operator has asked for it to be copied again.
+    pub(crate) may_repeat: bool,
+    /// The clusters that have lost it, and that nothing is meant to refill.
+    pub(crate) not_expected_at: BTreeSet<Site>,
+    /// The clusters that had it when their log was deleted on purpose.
+    pub(crate) deleted_at: BTreeSet<Site>,
+    /// The clusters that may have lost it in another way, such as by damage or retention.
+    pub(crate) destroyed_at: BTreeSet<Site>,
+}
+
+impl Written {
+    pub(crate) fn new(topic: Topic, log: LogId, stay: u32, at: Duration) -> Self {
+        let (offset, key, is_tombstone, is_private, is_optional, may_vanish, may_repeat, not_expected_at) =
+            Default::default();
+        Self {
+            topic,
+            log,
+            offset,
+            fate: Fate::Unknown,
+            was_measurable: false,
+            at,
+            stay,
+            key,
+            is_tombstone,
+            is_private,
+            is_optional,
+            may_vanish,
+            may_repeat,
+            not_expected_at,
+            deleted_at: BTreeSet::new(),
+            destroyed_at: BTreeSet::new(),
+        }
+    }
+
+    /// Orders the records of a partition from the oldest to the newest, across moves.
+    pub(in crate::check) fn age_rank(&self) -> (u32, Option<i64>) {
+        (self.stay, self.offset)
+    }
+}

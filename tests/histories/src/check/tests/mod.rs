@@ -1,0 +1,108 @@
+//! Each test plants one wrong result in the facts of a healthy copy, and expects its symptom and no other.
+
+mod groups;
+mod health;
+mod moves;
+mod offsets;
+mod permissions;
+mod records;
+
+use std::time::Duration;
+
+use serde_json::json;
+use strait_client::Acl;
+
+use super::*;
+use crate::history::Site::{East, West};
+use crate::history::{
+    Authorizer, CatchUp, Flow, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic, User,
+};
+
+const FLOW: Pair = Pair { source: East, target: West };
+const ALL: &[RecordId] = &[0, 1, 2];
+
+fn log_id(site: Site, topic: Topic) -> LogId {
+    LogId { site, name: topic.to_string(), partition: 0 }
+}
+
+fn set_log(facts: &mut Facts, site: Site, first_offset: i64, records: &[RecordId]) {
+    let entries =
+        (first_offset..).zip(records).map(|(offset, id)| Entry { offset, record: Some(*id) }).collect();
+    let id = log_id(site, facts.records[0].topic);
+    facts.set_logs(site, [(id, Log { entries, ..Log::default() })].into());
+}
+
+/// Three acknowledged records with the same key, which are at both clusters.
+fn healthy(topic: Topic) -> Facts {
+    let flows = vec![Flow { naming: Naming::Identity, ..Flow::with_defaults(FLOW) }];
+    let (authorizer, missing_calls) = (Authorizer::Standard, None);
+    let mut facts = Facts::new(&Setup {
+        certificates: None,
+        registries: [].into(),
+        flows,
+        daemons: 1,
+        are_workers: false,
+        worker_sites: Vec::new(),
+        authorizer,
+        has_acl_for_all: false,
+        has_prefixed_acl: false,
+        missing_calls,
+        allows_flush: true,
+        catch_up: CatchUp::Never,
+    });
+    facts.note_created(topic, Duration::ZERO);
+    for &id in ALL {
+        facts.records.push(Written::new(topic, log_id(East, topic), 0, Duration::ZERO));
+        facts.decide(id, id as i64, Fate::Acknowledged);
+    }
+    set_log(&mut facts, East, 0, ALL);
+    set_log(&mut facts, West, 0, ALL);
+    facts
+}
+
+/// The target has only ever had these records.
+fn copied(topic: Topic, records: &[RecordId]) -> Facts {
+    let whole = healthy(topic);
+    let mut facts = Facts::new(&whole.setup);
+    facts.records = whole.records;
+    set_log(&mut facts, East, 0, ALL);
+    set_log(&mut facts, West, 0, records);
+    facts
+}
+
+fn symptoms(facts: &Facts) -> Vec<Symptom> {
+    check_always(facts).into_iter().chain(check_copies(facts)).map(|failure| failure.symptom).collect()
+}
+
+fn name_as_lost(facts: &mut Facts, offset: i64) {
+    let log = log_id(East, facts.records[0].topic);
+    facts.named.insert(Named {
+        flow: FLOW,
+        log,
+        first_offset: offset,
+        last_offset: offset,
+        reason: Some("retention_gap".to_owned()),
+    });
+}
+
+fn move_clients(facts: &mut Facts, topic: Topic) {
+    facts.moved.insert(FLOW);
+    (facts.topic(topic).producers_at, facts.topic(topic).consumers_at) = (West, West);
+}
+
+fn allow_writes(facts: &mut Facts, site: Site, permission: i8) {
+    facts.acls.entry(site).or_default().push(Acl {
+        resource_type: acl::TOPIC,
+        resource_name: "orders".to_owned(),
+        pattern_type: acl::LITERAL,
+        principal: "User:app".to_owned(),
+        host: "*".to_owned(),
+        operation: acl::WRITE,
+        permission,
+    });
+}
+
+fn show_flow(facts: &mut Facts, state: &str, last_error: Option<&str>) {
+    let flow = json!({ "source": "east", "target": "west", "state": state, "last_error": last_error, "partition_count": 1, "repeated_records_total": 0 });
+    facts.status.flows = vec![(0, serde_json::from_value(flow).expect("a status"))];
+}
