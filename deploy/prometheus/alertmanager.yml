@@ -12,6 +12,6 @@ receivers:
   - name: team
 
 inhibit_rules:
-  # Without a daemon nothing else is known.
+  # Without a daemon nothing is known about flows. Brokers and gateways report on themselves.
   - source_matchers: [alertname="StraitDown"]
-    target_matchers: [alertname=~"Strait.+", alertname!~"StraitDown|StraitBroker.+"]
+    target_matchers: [alertname=~"Strait.+", alertname!~"StraitDown|StraitBroker.+|StraitGateway.+"]

@@ -2,7 +2,7 @@
 """Installs the Helm chart on a real Kubernetes API server, and runs the resulting pods as local processes.
 
 STRAIT_BIN          the program; target/ci/strait by default
-STRAIT_CHART_PORT   the first of 8 free ports; 23000 by default
+STRAIT_CHART_PORT   the first of 12 free ports; 23000 by default
 
 Needs micromamba, Go, OpenSSL, curl and the repository's history.
 """
@@ -27,6 +27,8 @@ from cluster import EAST, POD, PORT, PROMETHEUS, ROOT, STRAIT, WEST, get, run, r
 CHART = ROOT / "deploy/helm/strait"
 RELEASES = sorted(path.name for path in (ROOT / "tests/released").iterdir() if re.fullmatch("[0-9a-f]+", path.name))
 HOOK_PORT = PORT + 7
+GATEWAY_HTTP = f"127.0.0.1:{PORT + 8}"
+GATEWAY_PORT = PORT + 9
 FLOW = f"""
 clusters.east.bootstrap = ["{EAST}"]
 clusters.west.bootstrap = ["{WEST}"]
@@ -74,16 +76,16 @@ def accepts_connections(address: str) -> bool:
         return connection.connect_ex((host, int(port))) == 0
 
 
-def passes(probe: Any) -> bool:
+def passes(probe: Any, address: str = POD) -> bool:
     if request := probe.get("httpGet"):
         # The kubelet does not verify the certificate either.
-        fetch("--insecure", f"{request['scheme']}://{POD}{request['path']}")
+        fetch("--insecure", f"{request['scheme']}://{address}{request['path']}")
         return True
-    return accepts_connections(POD)
+    return accepts_connections(address)
 
 
 @contextmanager
-def ready(pod: Any) -> Iterator[None]:
+def ready(pod: Any, copy: str = "east.orders") -> Iterator[None]:
     """Runs the pod between two new clusters, until it passes its probes and has copied a record."""
     with ExitStack() as stack:
         for alias, address in {"east": EAST, "west": WEST}.items():
@@ -95,7 +97,7 @@ def ready(pod: Any) -> Iterator[None]:
         stack.enter_context(running_pod(pod))
         for probe in ["livenessProbe", "readinessProbe"]:
             until(f"the {probe} passes", partial(passes, pod["spec"]["containers"][0][probe]))
-        consume = partial(run, STRAIT, "consume", "east.orders", "--bootstrap", WEST, "--from=beginning", "--to-end")
+        consume = partial(run, STRAIT, "consume", copy, "--bootstrap", WEST, "--from=beginning", "--to-end")
         assert until("the record is copied", consume) == "first"
         yield
 
@@ -225,6 +227,70 @@ def other_formats_of_the_configuration_run() -> None:
             assert "east--west" in run(STRAIT, "flow", "list", "--address", POD)
 
 
+def selected_pods(labels: dict[str, str]) -> list[Any]:
+    selector = ",".join(f"{key}={value}" for key, value in labels.items())
+    return list(get("pods", f"--selector={selector}")["items"])
+
+
+def gateway_pod(name: str) -> Any:
+    """Returns one of a release's gateways, once both exist."""
+    labels = get("deployment", f"{name}-gateway")["spec"]["selector"]["matchLabels"]
+    return until(f"the release {name} has two gateways", lambda: selected_pods(labels)[1:])[0]
+
+
+def variables(pod: Any) -> dict[str, str]:
+    return {variable["name"]: variable["value"] for variable in pod["spec"]["containers"][0]["env"]}
+
+
+def gateways_and_daemons_are_selected_apart() -> None:
+    enabled = {"enabled": True}
+    install("apart", replicas=2, gateway=enabled, podMonitor=enabled, prometheusRule=enabled)
+    gateway_pod("apart")
+    until("the second daemon exists", lambda: get("pod", "apart-1"))
+    for name, container in {"apart": "strait", "apart-gateway": "gateway"}.items():
+        for labels in [
+            get("service", name)["spec"]["selector"],
+            get("podmonitor", name)["spec"]["selector"]["matchLabels"],
+            get("poddisruptionbudget", name)["spec"]["selector"]["matchLabels"],
+            get("networkpolicy", name)["spec"]["podSelector"]["matchLabels"],
+        ]:
+            assert [pod["spec"]["containers"][0]["name"] for pod in selected_pods(labels)] == [container] * 2, labels
+    [endpoint] = get("podmonitor", "apart-gateway")["spec"]["podMetricsEndpoints"]
+    assert endpoint["relabelings"][0]["replacement"] == "strait-gateway"
+    Path("rules.json").write_text(json.dumps(get("prometheusrule", "apart-gateway")["spec"]))
+    run("promtool", "check", "rules", "rules.json")
+
+
+def gateways_get_a_range_of_ports_or_one() -> None:
+    for name, host, ports in [
+        ("range", "kafka.example", [9092, 9094, 9095, 9096, 9194, 9195, 9196]),
+        ("names", "b{id}.kafka.example", [9092]),
+    ]:
+        install(name, example("Gateway"), gateway={"advertisedHost": host})
+        pod = gateway_pod(name)
+        assert variables(pod)["STRAIT_GATEWAY__ADVERTISED_HOST"] == host
+        delay_ms = int(variables(pod)["STRAIT_GATEWAY__SHUTDOWN_DELAY_MS"])
+        assert pod["spec"]["terminationGracePeriodSeconds"] > delay_ms / 1000 + 5
+        opened = {port["name"]: port["containerPort"] for port in pod["spec"]["containers"][0]["ports"]}
+        served = get("service", f"{name}-gateway")["spec"]["ports"]
+        assert [(port["port"], opened[port["targetPort"]]) for port in served] == [(port, port) for port in ports]
+        http, kafka = get("networkpolicy", f"{name}-gateway")["spec"]["ingress"]
+        assert (http["from"], kafka["from"]) == ([{"podSelector": {}}], [{"ipBlock": {"cidr": "10.0.0.0/8"}}])
+        assert [port["port"] for port in kafka["ports"]] == ports
+
+
+def a_gateway_serves_clients() -> None:
+    config = FLOW.replace('"west" }', '"west", rename = "identity", offsets = "same" }')
+    gateway = {"enabled": True, "advertisedHost": "127.0.0.1", "port": GATEWAY_PORT, "brokerIds": "1"}
+    daemon = install("serving", config=config, gateway=gateway)
+    pod = gateway_pod("serving")
+    with ready(daemon, copy="orders"), running_pod(pod, GATEWAY_HTTP):
+        for probe in ["livenessProbe", "readinessProbe"]:
+            until(f"the gateway's {probe} passes", partial(passes, pod["spec"]["containers"][0][probe], GATEWAY_HTTP))
+        bootstrap = f"--bootstrap=127.0.0.1:{GATEWAY_PORT}"
+        assert run(STRAIT, "consume", "orders", bootstrap, "--from=beginning", "--to-end") == "first"
+
+
 def wrong_values_are_refused() -> None:
     for reason, values in {
         "serviceAccount.create": "serviceAccount: { annotations: { a: b } }",
@@ -235,6 +301,13 @@ def wrong_values_are_refused() -> None:
         "/podMonitor/tokenSecret": "podMonitor: { tokenSecret: { name: scrape } }",
         "/podMonitor/scheme": "podMonitor: { scheme: tls }",
         "tlsConfig.caFile": "podMonitor: { enabled: true, tlsConfig: { caFile: ca.pem } }",
+        "/gateway/replicas": "gateway: { enabled: true, replicas: 1 }",
+        "/gateway/advertisedHost": "gateway: { enabled: true, advertisedHost: 'b{broker}.example' }",
+        "/gateway/brokerIds": "gateway: { enabled: true, brokerIds: 1..3 }",
+        "range 3-1": "gateway: { enabled: true, brokerIds: 3-1 }",
+        "port 8080": "gateway: { enabled: true, port: 8070 }",
+        "port 69093": "gateway: { enabled: true, brokerIds: 60000 }",
+        "toml or yaml": "{ configFormat: mm2, gateway: { enabled: true } }",
     }.items():
         assert_refused(reason, partial(install, "wrong", values))
 
@@ -298,8 +371,11 @@ def main() -> None:
             client_certificates_can_be_required,
             arguments_and_hooks_arrive_unchanged,
             other_formats_of_the_configuration_run,
+            gateways_and_daemons_are_selected_apart,
+            gateways_get_a_range_of_ports_or_one,
             wrong_values_are_refused,
             released_charts_upgrade_to_the_same_pods,
+            a_gateway_serves_clients,
         ]:
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}", flush=True)

@@ -98,7 +98,8 @@ def start_control_plane(stack: ExitStack) -> None:
     until("the API server is ready", lambda: run("kubectl", "get", "--raw=/readyz"))
     start(
         "kube-controller-manager",
-        "--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false --controllers=statefulset,serviceaccount",
+        """--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
+        --controllers=statefulset,deployment,replicaset,serviceaccount""",
     )
     until("the controllers run", lambda: get("serviceaccount", "default"))
     run("kubectl", "label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
@@ -127,14 +128,15 @@ def variable_value(pod: Any, variable: Any) -> str:
     raise NotImplementedError(variable)
 
 
-def running_pod(pod: Any) -> AbstractContextManager[None]:
-    """Runs the pod's command with its variables and volumes. Only the mount points and the address are changed."""
+def running_pod(pod: Any, address: str = POD) -> AbstractContextManager[None]:
+    """Runs the pod's command with its variables and volumes. Only the mount points and the addresses are changed."""
     name, [container] = pod["metadata"]["name"], pod["spec"]["containers"]
     mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
 
     def local(text: str) -> str:
         text = re.sub("|".join(map(re.escape, mounts.values())), lambda path: os.path.abspath(name + path[0]), text)
-        return text.replace(f"0.0.0.0:{container['ports'][0]['containerPort']}", POD)
+        text = text.replace(f"0.0.0.0:{container['ports'][0]['containerPort']}", address)
+        return text.replace("0.0.0.0:", "127.0.0.1:")
 
     for volume in pod["spec"]["volumes"]:
         folder = Path(local(mounts[volume["name"]]))

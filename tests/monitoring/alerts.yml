@@ -2,6 +2,7 @@
 rule_files:
   - ../../deploy/prometheus/rules/strait.yml
   - ../../deploy/prometheus/rules/strait-broker.yml
+  - ../../deploy/prometheus/rules/strait-gateway.yml
 evaluation_interval: 1m
 group_eval_order: [strait-recording, strait-alerts]
 
@@ -774,4 +775,187 @@ tests:
         eval_time: 20m
         exp_samples:
           - labels: '{}'
+            value: 1
+  - name: StraitGatewayHoldsWrites
+    interval: 1m
+    input_series:
+      - series: 'strait_gateway_held_seconds{instance="g:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 20+60x10 0x5
+      - series: 'strait_gateway_held_seconds{instance="h:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x30
+    promql_expr_test:
+      - expr: 'count by (instance, severity) (ALERTS{alertname="StraitGatewayHoldsWrites", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count by (instance, severity) (ALERTS{alertname="StraitGatewayHoldsWrites", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{instance="g:8081", severity="critical"}'
+            value: 1
+      - expr: 'count by (instance, severity) (ALERTS{alertname="StraitGatewayHoldsWrites", alertstate="firing"})'
+        eval_time: 21m
+        exp_samples: []
+  - name: StraitGatewayAllDown
+    interval: 1m
+    input_series:
+      - series: 'up{instance="g:8081", job="strait-gateway"}'
+        values: 1x4 0x20
+      - series: 'up{instance="h:8081", job="strait-gateway"}'
+        values: 1x9 0x15
+    promql_expr_test:
+      - expr: 'count by (severity) (ALERTS{alertname="StraitGatewayAllDown", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (severity) (ALERTS{alertname="StraitGatewayAllDown", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{severity="critical"}'
+            value: 1
+  - name: gateways whose pods have vanished page for an hour
+    interval: 1m
+    input_series:
+      - series: 'up{instance="g:8081", job="strait-gateway"}'
+        values: 1x9 stale
+    promql_expr_test:
+      - expr: 'count by (severity) (ALERTS{alertname="StraitGatewayAllDown", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (severity) (ALERTS{alertname="StraitGatewayAllDown", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{severity="critical"}'
+            value: 1
+      - expr: 'count by (severity) (ALERTS{alertname="StraitGatewayAllDown", alertstate="firing"})'
+        eval_time: 71m
+        exp_samples: []
+  - name: StraitGatewayDown
+    interval: 1m
+    input_series:
+      - series: 'up{instance="g:8081", job="strait-gateway"}'
+        values: 1x9 0x20
+      - series: 'up{instance="h:8081", job="strait-gateway"}'
+        values: 1x9 0 1x19
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="StraitGatewayDown", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: []
+      - expr: 'count by (instance) (ALERTS{alertname="StraitGatewayDown", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{instance="g:8081"}'
+            value: 1
+  - name: StraitGatewayClusterUnreachable
+    interval: 1m
+    input_series:
+      - series: 'strait_gateway_cluster_reachable{instance="g:8081", job="strait-gateway", flow="east--west", cluster="east"}'
+        values: 1x9 0 1x19
+      - series: 'strait_gateway_cluster_reachable{instance="g:8081", job="strait-gateway", flow="east--west", cluster="west"}'
+        values: 1x9 0x20
+      - series: 'strait_gateway_cluster_reachable{instance="h:8081", job="strait-gateway", flow="east--west", cluster="west"}'
+        values: 1x30
+    promql_expr_test:
+      - expr: 'count by (instance, cluster) (ALERTS{alertname="StraitGatewayClusterUnreachable", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: []
+      - expr: 'count by (instance, cluster) (ALERTS{alertname="StraitGatewayClusterUnreachable", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{instance="g:8081", cluster="west"}'
+            value: 1
+  - name: StraitGatewayTermsDiffer
+    interval: 1m
+    input_series:
+      - series: 'strait_gateway_term{instance="g:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 1x20
+      - series: 'strait_gateway_term{instance="h:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x30
+      - series: 'strait_gateway_term{instance="i:8081", job="strait-gateway", flow="north--south"}'
+        values: 4x30
+    promql_expr_test:
+      - expr: 'count by (flow) (ALERTS{alertname="StraitGatewayTermsDiffer", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: []
+      - expr: 'count by (flow) (ALERTS{alertname="StraitGatewayTermsDiffer", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitGatewayBrokersWithoutPort
+    interval: 1m
+    input_series:
+      - series: 'strait_gateway_brokers_without_port{instance="g:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 2x20
+      - series: 'strait_gateway_brokers_without_port{instance="h:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 2x20
+    promql_expr_test:
+      - expr: 'count by (flow) (ALERTS{alertname="StraitGatewayBrokersWithoutPort", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (flow) (ALERTS{alertname="StraitGatewayBrokersWithoutPort", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitGatewayRefusesConnections
+    interval: 1m
+    input_series:
+      - series: 'strait_gateway_connections_closed_total{instance="g:8081", job="strait-gateway", flow="east--west", reason="limit"}'
+        values: 0x9 1x20
+      - series: 'strait_gateway_connections_closed_total{instance="g:8081", job="strait-gateway", flow="east--west", reason="memory"}'
+        values: 0x9 3x20
+      - series: 'strait_gateway_connections_closed_total{instance="g:8081", job="strait-gateway", flow="east--west", reason="idle"}'
+        values: 0+50x30
+    promql_expr_test:
+      - expr: 'count by (reason) (ALERTS{alertname="StraitGatewayRefusesConnections", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (reason) (ALERTS{alertname="StraitGatewayRefusesConnections", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{reason="limit"}'
+            value: 1
+          - labels: '{reason="memory"}'
+            value: 1
+      - expr: 'count by (reason) (ALERTS{alertname="StraitGatewayRefusesConnections", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+  - name: a switch and a replaced gateway raise no alert
+    interval: 1m
+    input_series:
+      - series: 'up{instance="a:8080", job="strait"}'
+        values: 1x30
+      - series: 'up{instance="g:8081", job="strait-gateway"}'
+        values: 1x30
+      - series: 'up{instance="h:8081", job="strait-gateway"}'
+        values: 1x19 0 stale
+      - series: 'up{instance="i:8081", job="strait-gateway"}'
+        values: _x20 1x10
+      - series: 'strait_gateway_held_seconds{instance="g:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 8 0x19
+      - series: 'strait_gateway_held_seconds{instance="h:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x9 18 0x8 stale
+      - series: 'strait_gateway_term{instance="g:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x10 1x19
+      - series: 'strait_gateway_term{instance="h:8081", job="strait-gateway", flow="east--west"}'
+        values: 0x11 1x7 stale
+      - series: 'strait_gateway_connections_closed_total{instance="g:8081", job="strait-gateway", flow="east--west", reason="switch"}'
+        values: 0x10 500x19
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertstate="firing"}[30m])'
+        eval_time: 30m
+        exp_samples: []
+  - name: a gateway is not taken for a daemon
+    interval: 1m
+    input_series:
+      - series: 'up{instance="g:8081", job="strait-gateway"}'
+        values: 1x30
+      - series: 'up{instance="h:8081", job="strait-gateway"}'
+        values: 1 0 1 0 1 0 1 0x23
+      - series: 'process_start_time_seconds{instance="g:8081", job="strait-gateway"}'
+        values: 0+60x30
+    promql_expr_test:
+      - expr: 'count by (alertname) (count_over_time(ALERTS{alertname!~"StraitGateway.+", alertstate="firing"}[30m]))'
+        eval_time: 30m
+        exp_samples:
+          - labels: '{alertname="StraitDown"}'
             value: 1

@@ -1,7 +1,7 @@
-"""Brokers, daemons and a Prometheus that watches them, for alerts and dashboards.
+"""Brokers, daemons, gateways and a Prometheus that watches them, for alerts and dashboards.
 
 STRAIT_BIN               the strait to run; target/ci/strait by default
-STRAIT_MONITORING_PORT   first of 12 ports in a row; 29500 by default
+STRAIT_MONITORING_PORT   first of 15 ports in a row; 29500 by default
 STRAIT_MONITORING_LOGS   a folder to keep logs in
 """
 
@@ -26,6 +26,8 @@ UNITS = {"s": 1, "m": 60, "h": 3600}
 EAST, WEST, EAST_HTTP, WEST_HTTP, FIRST, SECOND, STEADY, RESTARTED, PROMETHEUS = (
     f"127.0.0.1:{PORT + index}" for index in range(9)
 )
+GATEWAY_HTTP, LAGGING_GATEWAY_HTTP, GATEWAY = (f"127.0.0.1:{PORT + index}" for index in range(10, 13))
+GATEWAY_FLOW = ("gate-east", "gate-west", 'topics = ["gated"]\nrename = "identity"\noffsets = "same"')
 
 
 class Processes:
@@ -113,6 +115,14 @@ class Monitored:
     def daemon(self, name):
         self.processes.strait(name, "replicate", "--config", str(self.folder / f"{name}.toml"))
 
+    def gateway(self, settings):
+        """Starts an instance for GATEWAY_FLOW, which a daemon must run."""
+        path = self.folder / "gateway.toml"
+        table = f'[gateway]\nlisten = "{GATEWAY}"\nhttp_listen = "{GATEWAY_HTTP}"\n{settings}\n'
+        path.write_text(configuration(FIRST, "first", [GATEWAY_FLOW]) + table)
+        self.processes.strait("gateway", "gateway", "--config", str(path))
+        wait("the gateway is ready", lambda: get(f"http://{GATEWAY_HTTP}/readyz"))
+
     def strait(self, *arguments, check=False, **options):
         ended = subprocess.run([STRAIT, *arguments], capture_output=True, timeout=60, **options)
         if check and ended.returncode != 0:
@@ -128,13 +138,15 @@ class Monitored:
     def promtool(self, *arguments, **options):
         return subprocess.run([f"{programs()}/promtool", *arguments], capture_output=True, **options)
 
-    def prometheus(self, rewrite=lambda rules: rules, daemons=(FIRST, SECOND, STEADY, RESTARTED), interval="1s"):
+    def prometheus(
+        self, rewrite=lambda rules: rules, daemons=(FIRST, SECOND, STEADY, RESTARTED), interval="1s", gateways=()
+    ):
         """Starts it with the project's rules, each file changed by `rewrite`."""
         rules = self.folder / "rules"
         rules.mkdir()
         for path in (ROOT / "deploy/prometheus/rules").glob("*.yml"):
             (rules / path.name).write_text(rewrite(path.read_text()))
-        jobs = {"strait": list(daemons), "strait-broker": [EAST_HTTP, WEST_HTTP]}
+        jobs = {"strait": list(daemons), "strait-broker": [EAST_HTTP, WEST_HTTP], "strait-gateway": list(gateways)}
         settings = {
             "global": {"scrape_interval": interval, "evaluation_interval": interval},
             "rule_files": ["rules/*.yml"],

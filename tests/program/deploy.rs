@@ -11,7 +11,11 @@ use std::time::Duration;
 use crate::support;
 
 const STRAIT: &str = env!("CARGO_BIN_EXE_strait");
-const UNITS: [&str; 2] = ["deploy/systemd/strait.service", "deploy/systemd/strait-broker.service"];
+const UNITS: [&str; 3] = [
+    "deploy/systemd/strait.service",
+    "deploy/systemd/strait-broker.service",
+    "deploy/systemd/strait-gateway.service",
+];
 /// For a daemon's next message.
 const DEADLINE: Duration = Duration::from_secs(20);
 

@@ -84,3 +84,42 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
+
+# `strait gateway`, through which running clients change clusters: docs/gateway.md. Its pods share the daemons' configuration,
+# image, account, secrets, volumes, variables and monitoring. These values override `listen`, `http_listen`, `advertised_host`,
+# `broker_ids` and `shutdown_delay_ms` under [gateway] in the configuration.
+gateway:
+  enabled: false
+  # At least 2, because clients cannot reach Kafka while no instance runs.
+  replicas: 2
+  # The name at which clients reach the Service. If this is empty, it is the Service's name within Kubernetes.
+  # With {id}, as in "b{id}.kafka.example", all brokers share `port`. That needs [gateway.tls] and a wildcard DNS name.
+  advertisedHost: ""
+  port: 9092
+  # Without {id}, the broker with each of these ids gets port + 1 + id. List the ids of both clusters, such as "1-3,101-103".
+  brokerIds: "0-15"
+  # How long a stopping pod still accepts connections. The load balancer must notice the stop within this time.
+  shutdownDelaySeconds: 10
+  # Further arguments of `strait gateway`. If you need --assume=CLUSTER, remove it once the standby is back.
+  extraArgs: []
+  service:
+    # ClusterIP or LoadBalancer.
+    type: ClusterIP
+    annotations: {}
+    # These two are for a LoadBalancer. With `Local`, `clientsFrom` sees the clients' addresses instead of the nodes'.
+    externalTrafficPolicy: ""
+    loadBalancerSourceRanges: []
+  # With `networkPolicy.enabled`, only these clients reach the Kafka ports. To admit others than the namespace's pods, add:
+  # - namespaceSelector: {}
+  # - ipBlock: { cidr: 10.0.0.0/8 }
+  clientsFrom:
+    - podSelector: {}
+  resources:
+    requests: { cpu: 500m, memory: 1Gi }
+    # This fits the defaults of `memory_bytes`, and of `max_connections` at 64 KiB each.
+    limits: { memory: 2Gi }
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}

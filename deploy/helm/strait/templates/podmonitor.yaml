@@ -10,17 +10,5 @@ spec:
   selector:
     matchLabels: {{- include "strait.selector" . | nindent 6 }}
   podMetricsEndpoints:
-    - port: http
-      interval: {{ .Values.podMonitor.interval }}
-      scheme: {{ .Values.podMonitor.scheme | default (.Values.https | ternary "https" "http") }}
-      {{- with .Values.podMonitor.tokenSecret }}
-      authorization:
-        credentials: {{- toYaml . | nindent 10 }}
-      {{- end }}
-      {{- with .Values.podMonitor.tlsConfig }}
-      tlsConfig: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      relabelings:
-        # The rules expect this name.
-        - { targetLabel: job, replacement: strait }
+    - {{ include "strait.metricsEndpoint" (dict "values" .Values "job" "strait") | indent 6 | trim }}
 {{- end }}

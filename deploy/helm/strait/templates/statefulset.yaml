@@ -13,37 +13,14 @@ spec:
     matchLabels: {{- include "strait.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "strait.labels" . | nindent 8 }}
-        {{- $labels := deepCopy (.Values.podLabels | default dict) }}
-        {{- /* AKS ignores the service account's identity unless the pod has this label. */}}
-        {{- if hasKey ((.Values.serviceAccount).annotations | default dict) "azure.workload.identity/client-id" }}
-        {{- $labels = merge $labels (dict "azure.workload.identity/use" "true") }}
-        {{- end }}
-        {{- with $labels }}{{ toYaml . | nindent 8 }}{{ end }}
-      annotations:
-        checksum/config: {{ .Values.config | sha256sum }}
-        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- include "strait.podMetadata" (dict "values" .Values "own" .Values "labels" (include "strait.labels" .)) | nindent 6 }}
     spec:
-      {{- with include "strait.serviceAccountName" . }}
-      serviceAccountName: {{ . | quote }}
-      {{- end }}
-      # Strait does not call the Kubernetes API. EKS and AKS mount their own tokens for the cloud's login.
-      automountServiceAccountToken: false
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65534
-        runAsGroup: 65534
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "strait.podIdentity" . | nindent 6 }}
       # The daemon stops within 5 s.
       terminationGracePeriodSeconds: 10
       containers:
         - name: strait
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "strait.container" . | nindent 10 }}
           args: {{- include "strait.arguments" . | nindent 12 }}
           env:
             - name: STRAIT_INSTANCE_ID
@@ -59,22 +36,9 @@ spec:
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: http, containerPort: 8080 }
-          # Live whether or not clusters answer: a restart does not bring them back.
-          livenessProbe:
-            {{- include "strait.probe" (dict "values" .Values "path" "/livez") | nindent 12 }}
-            periodSeconds: 10
-            timeoutSeconds: 5
-          readinessProbe:
-            {{- include "strait.probe" (dict "values" .Values "path" "/readyz") | nindent 12 }}
-            periodSeconds: 5
-            timeoutSeconds: 5
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: config, mountPath: /etc/strait/config, readOnly: true }
             - { name: cache, mountPath: /var/cache/strait }
@@ -99,18 +63,4 @@ spec:
           secret: { secretName: {{ printf "%s-hooks" (include "strait.fullname" .) | quote }}, defaultMode: 0555 }
         {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "strait.selector" . | nindent 14 }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.affinity }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "strait.placement" (dict "own" .Values "selector" (include "strait.selector" .)) | nindent 6 }}
