@@ -179,7 +179,7 @@ class Audit:
         """The longest time between two records of a producer or a reader, which includes their usual interval."""
         pauses = [(0.0, "none")]
         for each in self.workload:
-            times = defaultdict(list)
+            times: dict[str, list[float]] = defaultdict(list)
             for event in each.events(*kinds, since=self.since):
                 times[reader(event.role)] += [event.time] if event.time <= self.end else []
             for name, moments in times.items():
