@@ -59,7 +59,7 @@ struct Table {
 }
 
 /// Most used first.
-const TABLES: [Table; 10] = [
+const TABLES: [Table; 12] = [
     Table {
         heading: "Flows: `[[flows]]`",
         path: "flows[]",
@@ -111,6 +111,8 @@ warning. [logins.md](logins.md) has an example of each login.",
         about: "[metrics.md](metrics.md) lists all metrics.",
     },
     Table { heading: "Limits: `[limits]`", path: "limits", about: "" },
+    Table { heading: "Gateway: `[gateway]`", path: "gateway", about: "Only [`strait gateway`](gateway.md) uses these keys, and reads them when it starts." },
+    Table { heading: "Gateway TLS: `[gateway.tls]`", path: "gateway.tls", about: "The table enables TLS. Files can be replaced while the gateway runs." },
 ];
 
 /// The whole page.

@@ -13,7 +13,7 @@ const INTRODUCTION: &str = "\
 ";
 
 /// The tables in the order of a file: header, path of their keys, and whether all of the table is commented out.
-const TABLES: [(&str, &str, bool); 10] = [
+const TABLES: [(&str, &str, bool); 12] = [
     ("", "", false),
     ("[http]", "http", false),
     ("[http.tls]", "http.tls", true),
@@ -24,6 +24,8 @@ const TABLES: [(&str, &str, bool); 10] = [
     ("[[flows]]", "flows[]", false),
     ("[metrics]", "metrics", true),
     ("[limits]", "limits", true),
+    ("[gateway]", "gateway", true),
+    ("[gateway.tls]", "gateway.tls", true),
 ];
 
 /// The second cluster, of which TLS and SASL are shown.

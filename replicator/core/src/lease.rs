@@ -44,6 +44,8 @@ impl LeaseTerms {
     /// The lease on a flow or on one of its shards. The 3 s between its expiry and the take-over are for requests that the old owner
     /// has already sent.
     pub const FLOW: Self = Self::new(Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(8));
+    /// The lease with which an instance of a gateway forwards writes. Nobody takes over, but a move stops waiting for the instance.
+    pub const GATEWAY: Self = Self::FLOW;
     /// The lease on a failover operation. Each step can be repeated, and clients are waiting, so the take-over is quick.
     pub const OPERATION: Self = Self::for_repeatable_work(Duration::from_secs(2), Duration::from_secs(10));
     /// The lease on a verification, which its saved progress renews. Nobody is waiting, and a slow cluster can delay progress.

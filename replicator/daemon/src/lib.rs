@@ -51,10 +51,10 @@ pub mod drift {
 pub mod config {
     pub use strait_replicator_flow::configuration::{
         AddedHeader, Addresses, ClientAuth, Cluster, Compression, Configuration, DefaultsOf, Delivery,
-        Detail, Flow, GapPadding, GrantType, Http, HttpTls, Isolation, KEYS, Key, Kind, Limits, Mechanism,
-        Metrics, OffsetSyncs, Offsets, OnLoss, OnRefused, Problem, RateLimitHours, RecordCondition, Rename,
-        Sasl, SchemaIdMode, SchemaRegistry, Secret, Start, Timestamps, Tls, TokenProvider, TopicPatterns,
-        TopicSettings, TranslatedParts, USABLE,
+        Detail, Flow, GapPadding, Gateway, GatewayTls, GrantType, Http, HttpTls, Isolation, KEYS, Key, Kind,
+        Limits, Mechanism, Metrics, OffsetSyncs, Offsets, OnLoss, OnRefused, Problem, RateLimitHours,
+        RecordCondition, Rename, Sasl, SchemaIdMode, SchemaRegistry, Secret, Start, Timestamps, Tls,
+        TokenProvider, TopicPatterns, TopicSettings, TranslatedParts, USABLE,
     };
     pub use strait_replicator_operations::control::Reload;
 }

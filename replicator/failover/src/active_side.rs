@@ -99,6 +99,9 @@ pub struct Remains {
 }
 
 impl ActiveRecord {
+    /// The name under which the state topic has it, unless it needs several parts.
+    pub const RECORD: &str = "document/active#0";
+
     /// The record that describes an operation of the flow from `source` to `target`, and that replaces `before`.
     pub fn of(operation: &Operation, (source, target): (&str, &str), before: Option<&Self>) -> Self {
         let open = operation.open_side();

@@ -55,6 +55,8 @@ pub struct Admission {
     pub circling_topic: Option<String>,
     /// The unsent records that wait for a decision at the target. `None` if there are some that no report lists.
     pub waiting_records: Option<u64>,
+    /// In a move of single topics: one of them that the clients of a gateway use.
+    pub gateway_topic: Option<String>,
 }
 
 /// Why an operation does not begin.
@@ -64,6 +66,10 @@ pub enum Refusal {
     SecondCluster(Elsewhere),
     /// Single topics are to move, which needs a reverse flow that Strait derives.
     ConfiguredWayBack,
+    /// This topic would move without the others that the clients of a gateway use.
+    SplitsGateway {
+        topic: String,
+    },
     UnfitWayBack {
         reason: String,
     },
@@ -85,6 +91,7 @@ impl Admission {
             derives_way_back,
             circling_topic: None,
             waiting_records: Some(0),
+            gateway_topic: None,
         }
     }
 
@@ -102,6 +109,9 @@ impl Admission {
         };
         if let Some(one) = self.elsewhere.into_iter().find(|one| !is_allowed(one)) {
             return Err(Refusal::SecondCluster(one));
+        }
+        if let Some(topic) = self.gateway_topic {
+            return Err(Refusal::SplitsGateway { topic });
         }
         if !operation.topics.is_empty() && !self.derives_way_back {
             return Err(Refusal::ConfiguredWayBack);

@@ -8,6 +8,8 @@ pub mod coverage;
 pub mod operation;
 // Where the clients of a pair of clusters work.
 pub mod active_side;
+// How operations and the instances of a gateway agree.
+pub mod gateways;
 // When each topic has last moved.
 mod move_times;
 // Whether the clients of a topic work outside a pair.

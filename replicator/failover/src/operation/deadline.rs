@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::{Operation, Step};
+use strait_replicator_core::lease::Moment;
+
+use super::{Operation, OperationKind, OperationState, Step};
 use crate::scale::Scale;
 
 /// An attempt that has begun may finish this long after the deadline.
@@ -12,6 +14,9 @@ const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
 /// A failover gives up the steps before it opens the target after this long. It leaves a margin above the 8 s in which the
 /// lease of a dead daemon ends.
 const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
+/// A planned move holds the clients of a gateway for at most this long before it opens a side. The requests of franz-go time out after
+/// 10 s, and the rest is needed to open either side.
+const HOLD_LIMIT: Duration = Duration::from_secs(7);
 
 /// The limits of one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,14 +26,18 @@ pub struct Deadline {
     pub without_progress: Duration,
     /// How long one attempt may take.
     pub attempt: Duration,
+    /// How long the clients of a gateway can still wait, whatever progress the step makes.
+    pub for_held_clients: Option<Duration>,
 }
 
 impl Deadline {
-    pub fn of(operation: &Operation, step: Step, scale: Scale) -> Self {
+    pub fn of(operation: &Operation, step: Step, scale: Scale, now_ms: i64) -> Self {
         let limit = Duration::from_millis(operation.options.step_timeout_ms);
         let margin = Duration::from_millis(operation.options.quiet_ms) + scale.apply(GRACE);
         let (without_progress, attempt) = match step {
-            Step::CommitGroups | Step::PauseFlow if operation.is_emergency() => {
+            Step::CommitGroups | Step::PauseFlow | Step::HoldGateways | Step::CarryClients
+                if operation.is_emergency() =>
+            {
                 (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
             }
             Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => {
@@ -38,7 +47,12 @@ impl Deadline {
             Step::RunFlow | Step::RunReverse => (scale.apply(limit), scale.apply(limit) + margin),
             _ => (limit, limit + margin),
         };
-        Self { without_progress, attempt }
+        let can_give_up = operation.kind != OperationKind::Failover
+            && operation.state == OperationState::Running
+            && operation.can_abort().is_ok();
+        let hold = operation.steps.iter().find(|begun| can_give_up && begun.step == Step::HoldGateways);
+        let for_held_clients = hold.map(|hold| HOLD_LIMIT.saturating_sub(now_ms.since(hold.started_at_ms)));
+        Self { without_progress, attempt, for_held_clients }
     }
 }
 
@@ -61,6 +75,7 @@ mod tests {
                 &Operation::new("east--west", kind, Options::default(), 0),
                 step,
                 Scale::of(partitions),
+                0,
             );
             assert_eq!(
                 (deadline.without_progress.as_secs(), deadline.attempt.as_secs()),

@@ -179,6 +179,20 @@ impl OperationKind {
         steps
     }
 
+    /// Adds what the clients of a gateway need. They are held before their side is closed, so that they never meet the denial, and
+    /// released only after the other side is open.
+    fn with_gateway_steps(self, steps: Vec<Step>) -> Vec<Step> {
+        let with_additions = |step: Step| match self {
+            _ if step.is_final() => vec![Step::CarryClients, step, Step::SwitchGateways],
+            Self::Failover if step == Step::CommitGroups => vec![Step::HoldGateways, step],
+            Self::Promote | Self::Failback if step.opens() == Some((self.leaves(), false)) => {
+                vec![Step::PrepareGateways, Step::HoldGateways, step]
+            }
+            _ => vec![step],
+        };
+        steps.into_iter().flat_map(with_additions).collect()
+    }
+
     /// The same as a drill: canary records come before clients are touched, and after both producers and groups may move.
     pub fn drill_steps(self, options: Options) -> Vec<Step> {
         let (before, moved) = match self {

@@ -83,6 +83,9 @@ pub struct Operation {
     /// `strait move` has chosen it. A cluster that it leaves behind is then brought up to date without another command.
     #[serde(default)]
     pub is_move: bool,
+    /// It takes the clients of a gateway along, and has the steps for that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_gateways: bool,
     pub requested_by: String,
     pub reason: String,
     pub approved_by: Option<String>,
@@ -148,6 +151,7 @@ impl Operation {
             supersedes: None,
             is_drill: false,
             is_move: false,
+            has_gateways: false,
             requested_by: String::new(),
             reason: String::new(),
             approved_by: None,
@@ -266,13 +270,17 @@ impl Operation {
 
     /// All steps of the operation, in their order.
     pub fn planned_steps(&self) -> Vec<Step> {
-        if self.is_drill { self.kind.drill_steps(self.options) } else { self.kind.steps(self.options) }
+        let steps =
+            if self.is_drill { self.kind.drill_steps(self.options) } else { self.kind.steps(self.options) };
+        if self.has_gateways { self.kind.with_gateway_steps(steps) } else { steps }
     }
 
     /// Whether this is a planned move, and `step` is the last one before it closes the side that clients leave.
     pub fn closes_after(&self, step: Step) -> bool {
         let is_planned = matches!(self.kind, OperationKind::Promote | OperationKind::Failback);
-        let next = self.planned_steps().into_iter().skip_while(|one| *one != step).nth(1);
+        // Clients are waiting from the hold on, so it counts as a part of closing.
+        let steps = self.planned_steps().into_iter().filter(|one| *one != Step::HoldGateways);
+        let next = steps.skip_while(|one| *one != step).nth(1);
         is_planned
             && self.state == OperationState::Running
             && next.and_then(Step::opens) == Some((self.kind.leaves(), false))

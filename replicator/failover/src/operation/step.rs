@@ -131,6 +131,16 @@ pub enum Step {
     WriteCanary,
     /// Of a drill: waits until groups that had members have members there.
     AwaitClients,
+    /// Waits until each instance of the gateway has answered or lost its lease, and does slow work ahead of the pause.
+    PrepareGateways,
+    /// The gateway lets open transactions end, and then holds all writes.
+    HoldGateways,
+    /// Gives the gateway's transactional producers and groups their places at the other side.
+    CarryClients,
+    /// The gateway forwards to the other side.
+    SwitchGateways,
+    /// The gateway forwards writes again, to the same side as before.
+    ReleaseGateways,
 }
 
 impl Step {
@@ -183,6 +193,7 @@ impl Step {
             Self::PauseFlow => Some(Self::RunFlow),
             Self::PauseReverse => Some(Self::RunReverse),
             Self::RunReverse => Some(Self::PauseReverse),
+            Self::PrepareGateways | Self::HoldGateways => Some(Self::ReleaseGateways),
             // A replay lets the flow run.
             Self::SettleUnsent => Some(Self::PauseFlow),
             _ => None,

@@ -244,3 +244,46 @@ fn a_failover_continues_the_stay_at_the_target_only_if_no_client_has_left_it() {
         assert_eq!(failover.interrupted_return(), has_stayed.then_some(id), "{failover:?}");
     }
 }
+
+#[test]
+fn the_clients_of_a_gateway_are_held_for_as_long_as_no_side_is_open_to_them() {
+    for kind in [OperationKind::Promote, OperationKind::Failback, OperationKind::Failover] {
+        let mut moving = Operation { has_gateways: true, ..operation(kind) };
+        let mut is_held = false;
+        while let Next::Do(step) = moving.next() {
+            moving.begin(step, NOW);
+            moving.finish(String::new(), true, NOW);
+            is_held = step == Step::HoldGateways || is_held && step != Step::SwitchGateways;
+            assert!(is_held || moving.open_side().is_some(), "{kind:?} after {step:?}");
+            assert_eq!(moving.closes_after(step), step == Step::PrepareGateways);
+            assert!(step != Step::SwitchGateways || moving.is_open(kind.leaves().other()));
+            let mut aborted = moving.clone();
+            if step == Step::CarryClients && aborted.abort("a test".to_owned(), NOW).is_ok() {
+                while let Next::Undo(undo, place) = aborted.next() {
+                    assert!(undo != Step::ReleaseGateways || aborted.is_open(kind.leaves()), "{kind:?}");
+                    is_held &= undo != Step::ReleaseGateways;
+                    aborted.undone(place, NOW);
+                }
+                assert!(!std::mem::replace(&mut is_held, true), "{kind:?} does not release the gateway");
+            }
+        }
+        assert!(!is_held && moving.has_finished(Step::CarryClients));
+    }
+}
+
+#[test]
+fn a_planned_move_holds_clients_for_seven_seconds_until_it_opens_a_side() {
+    let left = |kind, until| {
+        let mut moving = Operation { has_gateways: true, ..operation(kind) };
+        for step in moving.planned_steps().into_iter().take_while(|step| *step != until).chain([until]) {
+            moving.finish(String::new(), true, NOW);
+            moving.begin(step, NOW);
+        }
+        Deadline::of(&moving, until, Default::default(), NOW + 3_000)
+            .for_held_clients
+            .map(|left| left.as_secs())
+    };
+    let steps = [Step::PrepareGateways, Step::HoldGateways, Step::CarryClients, Step::OpenTarget];
+    assert_eq!(steps.map(|step| left(OperationKind::Promote, step)), [None, Some(4), Some(4), None]);
+    assert_eq!(left(OperationKind::Failover, Step::CarryClients), None);
+}

@@ -49,6 +49,27 @@ pub struct Facts {
     pub reverse: ReverseFlow,
     /// If clients work at the flow's target: what the operator can do next.
     pub next_step_if_inactive: Option<String>,
+    /// `None` unless a gateway forwards to the flow's source.
+    pub gateway: Option<Known<GatewayFacts>>,
+}
+
+/// What would keep the clients of a gateway from continuing at the target.
+#[derive(Clone, Debug)]
+pub struct GatewayFacts {
+    pub instances: usize,
+    pub silent_instances: Vec<String>,
+    /// Those that cannot reach the target.
+    pub cut_off_instances: Vec<String>,
+    /// The number of topics that clients use.
+    pub topics: usize,
+    /// Those that lack equal names and offsets, each with what completes "The topic ...".
+    pub unfit_topics: Vec<(String, String)>,
+    pub unsynced_groups: Vec<String>,
+    /// SCRAM users that the target does not have.
+    pub missing_users: Known<Vec<String>>,
+    /// Some names are not known.
+    pub has_overflowed: bool,
+    pub next_term: u64,
 }
 
 /// The last comparison of both Schema Registries.

@@ -75,6 +75,8 @@ pub enum Check {
     Drill,
     /// In topics with `offsets = "same"`, every record has its source offset.
     SameOffsets,
+    /// The clients of the gateway could continue at the target. Only a flow from the cluster at which they work has this check.
+    Gateways,
 }
 
 impl Check {
@@ -169,6 +171,7 @@ impl Readiness {
         let checks: Vec<CheckResult> = Check::VARIANTS
             .iter()
             .filter(|check| **check != Check::Schemas || facts.schemas.is_some())
+            .filter(|check| **check != Check::Gateways || facts.gateway.is_some())
             .map(|check| checks::check(*check, facts))
             .collect();
         // Behind the position of a flow whose clients have left are mostly the copies of the opposite flow.

@@ -141,6 +141,7 @@ fn well() -> Facts {
             lacks_transactions: false,
         },
         next_step_if_inactive: None,
+        gateway: None,
     }
 }
 
@@ -548,6 +549,30 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::SameOffsets, Failure, "filled with duplicate records", "max.compaction.lag.ms", |facts| {
             keep_offsets(facts, Some(Alignment { last_copy: Some(7), ..Alignment::default() }));
         }),
+        (Check::Gateways, Failure, "use audit, which is not copied", "offsets = \"same\"", |facts| {
+            gateway(facts).unfit_topics.push(("audit".to_owned(), "is not copied to west".to_owned()));
+        }),
+        (Check::Gateways, Failure, "the group billing", "groups_exclude", |facts| {
+            gateway(facts).unsynced_groups.push("billing".to_owned())
+        }),
+        (Check::Gateways, Failure, "b cannot reach west", "log", |facts| {
+            gateway(facts).cut_off_instances.push("b".to_owned())
+        }),
+        (Check::Gateways, Failure, "log in as app", "create that user", |facts| {
+            gateway(facts).missing_users = Ok(vec!["app".to_owned()])
+        }),
+        (Check::Gateways, Failure, "than Strait can track", "--force", |facts| {
+            gateway(facts).has_overflowed = true
+        }),
+        (Check::Gateways, Failure, "limit of 2047 moves", "aliases", |facts| {
+            gateway(facts).next_term = 2_047
+        }),
+        (Check::Gateways, Warning, "SCRAM users of west are not known", "evaluate", |facts| {
+            gateway(facts).missing_users = Err("denied".to_owned())
+        }),
+        (Check::Gateways, Warning, "b is silent", "start that instance", |facts| {
+            gateway(facts).silent_instances.push("b".to_owned())
+        }),
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
             facts.other_writers = Ok(vec![writer(60)]);
         }),
@@ -631,6 +656,22 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
     ]
 };
+
+/// Adds a gateway whose clients can move.
+fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
+    let gateway = facts::GatewayFacts {
+        instances: 2,
+        silent_instances: Vec::new(),
+        cut_off_instances: Vec::new(),
+        topics: 1,
+        unfit_topics: Vec::new(),
+        unsynced_groups: Vec::new(),
+        missing_users: Ok(Vec::new()),
+        has_overflowed: false,
+        next_term: 1,
+    };
+    facts.gateway.insert(Ok(gateway)).as_mut().expect("it is known")
+}
 
 fn keep_offsets(facts: &mut Facts, alignment: Option<Alignment>) {
     facts.copy.same_offsets = vec![SameOffsetsFacts { topic: "orders".to_owned(), partition: 0, alignment }];

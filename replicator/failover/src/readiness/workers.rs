@@ -44,6 +44,7 @@ fn judge_of(check: Check) -> Judge {
         | Check::Clocks
         | Check::Headroom
         | Check::Credentials
+        | Check::Gateways
         | Check::Drill => Judge::AnyWorker,
     }
 }

@@ -6,6 +6,8 @@ mod address;
 mod cluster;
 // One direction of replication and its policies.
 mod flow;
+// The gateway.
+mod gateway;
 // The HTTP server.
 mod http;
 // What a key is, and the macro that defines keys.
@@ -38,6 +40,7 @@ pub use flow::{
     OnLoss, OnRefused, RateLimitHours, RecordCondition, Rename, SchemaIdMode, Start, Timestamps,
     TopicPatterns, TopicSettings, TranslatedParts,
 };
+pub use gateway::{Gateway, GatewayTls};
 pub use http::{ClientAuth, Http, HttpTls};
 pub use key::{Key, Kind};
 pub use limits::Limits;
@@ -58,6 +61,8 @@ pub const KEYS: &[&[Key]] = &[
     SchemaRegistry::KEYS,
     Flow::KEYS,
     Limits::KEYS,
+    Gateway::KEYS,
+    GatewayTls::KEYS,
 ];
 
 /// What `allowed` of a problem begins with when a file or variable that the configuration names can't be used.
@@ -97,6 +102,8 @@ keys! {
             flows: Vec<Flow>,
             /// Bounds of memory and requests.
             limits: Limits,
+            /// What `strait gateway` runs on.
+            gateway: Option<Gateway>,
         }
     }
 }
@@ -164,6 +171,9 @@ impl Configuration {
         }
         names::validate(self, &mut problems);
         problems.extend(self.problem_of_site());
+        if let Some(gateway) = &self.gateway {
+            gateway.validate(self, &mut problems);
+        }
         problems
     }
 

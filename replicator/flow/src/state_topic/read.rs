@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::gateways;
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::shares::Shard;
 pub use strait_replicator_core::state_record::Isolation;
@@ -82,6 +84,13 @@ impl StateView {
     /// A view that has changed settings only, however much else the topic has.
     pub fn of_settings() -> Self {
         Self::keeping(Kept::without_positions(Some(is_setting)))
+    }
+
+    /// A view that has only the records of gateways, and the active sides.
+    pub fn of_gateways() -> Self {
+        Self::keeping(Kept::without_positions(Some(
+            |key| matches!(key, Key::Setting { flow, name } if gateways::is_owner(flow) || name == ActiveRecord::RECORD),
+        )))
     }
 
     /// A view that has only the producer ids and the feeds of flows.

@@ -282,6 +282,7 @@ impl Control {
             return self.read_and_take_in(target, &mut kept).await.map_err(failed);
         }
         self.take_in(target, kept.write(flow, written, removed).await.map_err(failed)?);
+        self.take_in_gateways(target, &kept);
         Ok(())
     }
 }

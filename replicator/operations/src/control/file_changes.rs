@@ -40,6 +40,10 @@ pub fn values_outside_flows(configuration: &Configuration) -> Vec<(String, &'sta
     tables.extend(configuration.http.tls.as_ref().map(|tls| ("http.tls".to_owned(), tls.values())));
     tables.push(("metrics".to_owned(), configuration.metrics.values()));
     tables.push(("limits".to_owned(), configuration.limits.values()));
+    if let Some(gateway) = &configuration.gateway {
+        tables.push(("gateway".to_owned(), gateway.values()));
+        tables.extend(gateway.tls.as_ref().map(|tls| ("gateway.tls".to_owned(), tls.values())));
+    }
     for (alias, cluster) in &configuration.clusters {
         tables.push((format!("clusters.{alias}"), cluster.values()));
         tables.extend(cluster.tls.as_ref().map(|tls| (format!("clusters.{alias}.tls"), tls.values())));

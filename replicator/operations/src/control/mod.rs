@@ -19,6 +19,8 @@ pub(crate) mod inherited;
 mod file_changes;
 // Flows with their shards, by target.
 mod flow_set;
+// The records of gateways.
+mod gateway_records;
 // The changes of each cluster as they were last read, in the cache.
 mod last_changes;
 // Documents that are read often.
@@ -46,6 +48,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::active_side::ActiveRecord;
+use strait_failover::gateways::Records;
 use strait_replicator_flow::configuration::{Configuration, Problem};
 use strait_replicator_flow::flow::{FlowRegistry, Monitored, OwnerLiveness};
 use strait_replicator_flow::last_failure::LastFailure;
@@ -140,6 +143,8 @@ struct Known {
     configuration: Configuration,
     /// What targets keep, as it was read last.
     changes: BTreeMap<String, SettingsOfFlows>,
+    /// By alias and owner.
+    gateways: BTreeMap<String, BTreeMap<String, Records>>,
     operations: parsed::Parsed<Operation>,
     stored_records: parsed::Parsed<ActiveRecord>,
     remembered: documents::Remembered,
@@ -174,6 +179,7 @@ impl Control {
             last_changes: last_changes::load(common.store.as_ref(), &configuration),
             configuration,
             changes: BTreeMap::new(),
+            gateways: BTreeMap::new(),
             operations: parsed::Parsed::new(OPERATION),
             stored_records: parsed::Parsed::new(ACTIVE),
             remembered: documents::Remembered::new(),
@@ -296,9 +302,16 @@ impl Control {
         }
     }
 
+    fn take_in_gateways(&self, alias: &str, kept: &KeptSettings) {
+        let mut known = self.known();
+        let records = known.gateways.entry(alias.to_owned()).or_default();
+        *records = kept.gateway_records(records);
+    }
+
     /// Reads a cluster and takes in what it keeps. Most reads find nothing new, and then copy no documents.
     async fn read_and_take_in(&self, alias: &str, kept: &mut KeptSettings) -> Result<(), SettingsError> {
         kept.follow().await?;
+        self.take_in_gateways(alias, kept);
         let is_known = self.known().changes.get(alias).is_some_and(|known| kept.has_settings(known));
         if !is_known {
             self.take_in(alias, kept.settings());

@@ -1,8 +1,10 @@
 //! Changed settings in the state topic of one cluster: read at an interval, and written when somebody changes a flow.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
+use strait_failover::gateways::{self, Records};
 use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::configuration;
 use strait_replicator_flow::flow::Unreadable;
@@ -96,6 +98,22 @@ impl KeptSettings {
         })
     }
 
+    /// The records of gateways by their owners, as read last. They share the unchanged texts of those that were `known`.
+    pub(super) fn gateway_records(&self, known: &BTreeMap<String, Records>) -> BTreeMap<String, Records> {
+        let mut by_owner = BTreeMap::<&String, Vec<_>>::new();
+        for record in self.view.state.iter() {
+            if let (Key::Setting { flow, name }, Value::Setting(setting)) = record
+                && gateways::is_owner(flow)
+            {
+                by_owner.entry(flow).or_default().push((name, &setting.value));
+            }
+        }
+        let updated = |(owner, records): (&String, _)| {
+            (owner.clone(), known.get(owner).unwrap_or(&Records::default()).updated(records))
+        };
+        by_owner.into_iter().map(updated).collect()
+    }
+
     /// Reads what is new, and returns all settings.
     pub(super) async fn read(&mut self) -> Result<SettingsOfFlows, SettingsError> {
         self.follow().await?;
@@ -125,7 +143,9 @@ impl KeptSettings {
 
     fn records(&self) -> impl Iterator<Item = (&String, &String, &Setting)> {
         self.view.state.iter().filter_map(|record| match record {
-            (Key::Setting { flow, name }, Value::Setting(setting)) if self.has_topic() && flow != AUDIT => {
+            (Key::Setting { flow, name }, Value::Setting(setting))
+                if self.has_topic() && flow != AUDIT && !gateways::is_owner(flow) =>
+            {
                 Some((flow, name, setting))
             }
             _ => None,

@@ -17,6 +17,8 @@ pub mod operations;
 mod own_permissions;
 // The record of the active side.
 mod pair;
+// The gateway of a pair.
+mod gateway;
 // Readiness of each flow, all the time.
 pub mod readiness;
 // Single records of both sides.
@@ -33,6 +35,7 @@ use tokio::sync::watch;
 
 pub use context::FailoverContext;
 use drills::Drills;
+pub use gateway::{GatewayInstance, GatewayStatus};
 pub use hooks::{Hook, HookEvent};
 use operations::FailoverOperations;
 use readiness::Evaluations;

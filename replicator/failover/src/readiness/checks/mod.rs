@@ -6,6 +6,8 @@ mod clusters;
 mod topics;
 // How far the copy is, and what holds it up.
 mod copy;
+// The clients of a gateway.
+mod gateways;
 // Groups, ACLs, quotas and users.
 mod synced;
 // The state that applications keep in changelogs.
@@ -107,6 +109,7 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
         Check::ReverseFlow => access::reverse_flow(facts, &mut findings),
         Check::Credentials => access::credentials(facts, &mut findings),
         Check::SameOffsets => same_offsets::check(facts, &mut findings),
+        Check::Gateways => gateways::check(facts, &mut findings),
         Check::Drill => rehearsed::drill(facts, &mut findings),
     };
     findings.result(check, otherwise)

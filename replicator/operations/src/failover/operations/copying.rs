@@ -19,6 +19,8 @@ use crate::failover::verification::Verifications;
 
 /// Between looks at ends of partitions.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+/// The clients of a gateway are waiting, and have stopped writing already. This is enough to notice others that write steadily.
+const QUIET_WITH_GATEWAY: Duration = Duration::from_millis(200);
 /// Of each partition, at the end of an operation.
 const COMPARED_RECORDS: u64 = 1_000;
 /// A flow is nearly level if it needs no longer than this to copy what its source has now.
@@ -27,6 +29,7 @@ const NEARLY_LEVEL: Duration = Duration::from_secs(2);
 impl Steps {
     pub(super) async fn await_quiet(&self, direction: Direction, operation: &Operation) -> Tried {
         let (leg, quiet) = (self.leg(direction).await?, Duration::from_millis(operation.options.quiet_ms));
+        let quiet = if operation.has_gateways { quiet.min(QUIET_WITH_GATEWAY) } else { quiet };
         let topics = leg.topics().await?;
         let before = leg.ends(&topics, IsolationLevel::ReadUncommitted).await?;
         let (readers, watched) = tokio::join!(

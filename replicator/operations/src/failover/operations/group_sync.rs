@@ -17,6 +17,7 @@ use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
+use super::gateways::GatewaySteps;
 use super::group_commit::{commit, commit_each};
 use super::lost_offsets;
 use super::offset_map::Asked;
@@ -39,10 +40,22 @@ impl Steps {
     /// Commits each group's offsets at the other side, and waits until the groups that still read have reached the end.
     pub(super) async fn sync_groups(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let from = if direction == Direction::Forward { Side::Source } else { Side::Target };
-        self.move_groups(from, self.readers_at(from).await?, !findings.is_closed_to_consumers, findings).await
+        let (mut readers, awaits_readers) = (self.readers_at(from).await?, !findings.is_closed_to_consumers);
+        if !self.asked.has_gateways {
+            return self.move_groups(from, readers, awaits_readers, findings).await;
+        }
+        // The groups of the gateway's clients work at the other side already.
+        let moved = GatewaySteps::new(self, from)?.moved_groups();
+        readers.retain(|reader| !moved.contains(&reader.id));
+        let mut found = findings.clone();
+        let earlier = Vec::from_iter(found.groups.extract_if(.., |one| moved.contains(&one.group)));
+        let done = Box::pin(self.move_groups(from, readers, awaits_readers, &mut found)).await;
+        found.groups.extend(earlier);
+        *findings = found;
+        done
     }
 
-    async fn move_groups(
+    pub(super) async fn move_groups(
         &self,
         from: Side,
         readers: Vec<Reader>,

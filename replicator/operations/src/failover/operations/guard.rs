@@ -15,6 +15,7 @@ use strait_replicator_flow::last_failure::LastFailure;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use super::gateways::{Directives, GatewaySteps, Roll};
 use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way, writes};
@@ -43,6 +44,7 @@ impl FailoverOperations {
                     flow.id(),
                     self.guard_pair(flow)
                         .await
+                        .and(self.guard_gateway(flow).await)
                         .and(self.spread_role(flow).await)
                         .and(self.tell_third_clusters(flow).await),
                 )
@@ -72,6 +74,49 @@ impl FailoverOperations {
             spread.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
         }
         Ok(())
+    }
+
+    /// Lets a gateway serve at the active side if no operation has done so, and carries its directive to a cluster that lacks it.
+    async fn guard_gateway(&self, flow: &Flow) -> Result<(), NotDone> {
+        let state = || {
+            let directive = self.context.control.gateway_board(flow).directive().ok()??;
+            let record =
+                self.context.active_record(flow).ok()?.filter(|record| record.flow() == flow.id())?;
+            self.running_of(flow).is_none().then_some((directive, record))
+        };
+        let Some((directive, record)) = state() else { return Ok(()) };
+        let (roll, reachable) = (
+            Roll::default(),
+            [&flow.source, &flow.target].into_iter().filter(|alias| !self.context.is_away(alias)),
+        );
+        let directives = Directives::new(&self.context, flow.clone(), &roll);
+        let guarded = async {
+            let Some(cluster) = directive.is_due_at(&record) else {
+                return join_all(reachable.map(|alias| directives.write(&directive, alias)))
+                    .await
+                    .into_iter()
+                    .collect();
+            };
+            // Another daemon may have stored the last steps of an operation, or begun the next one.
+            join_all(reachable.map(|alias| directives.read(alias)))
+                .await
+                .into_iter()
+                .collect::<Result<(), _>>()?;
+            if state() != Some((directive.clone(), record.clone())) {
+                return Ok(());
+            }
+            let steps = Steps::watching(self.context.clone(), &flow.id(), &TopicSet::ALL);
+            let left = if cluster == flow.target { Side::Source } else { Side::Target };
+            GatewaySteps::new(&steps, left)?.serve_at_destination(&record).await?;
+            info!(
+                flow = flow.id(),
+                cluster, "the gateway was not serving at the active cluster, so Strait has directed it there"
+            );
+            Ok(())
+        };
+        timeout(self.context.scale(flow).apply(ATTEMPT_LIMIT), Box::pin(guarded))
+            .await
+            .map_err(NotDone::not_yet)?
     }
 
     async fn tell_third_clusters(&self, flow: &Flow) -> Result<(), NotDone> {

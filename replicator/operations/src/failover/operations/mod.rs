@@ -29,6 +29,8 @@ mod drill;
 mod export;
 // What the steps have found, for the report.
 mod findings;
+// The clients of a gateway.
+mod gateways;
 // What applications need at the side that opens.
 mod grants;
 // Committing the offsets of groups.
@@ -140,11 +142,11 @@ use strait_replicator_flow::flow::StoredOffsets;
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tracing::warn;
 
-use super::FailoverContext;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
-use crate::control::{Document, OPERATION};
+use super::{FailoverContext, GatewayStatus};
+use crate::control::{ControlError, Document, OPERATION};
 pub use active::ActiveSide;
 use lease::Candidates;
 pub use moves::AskedMove;
@@ -245,6 +247,12 @@ impl FailoverOperations {
     pub fn find(&self, id: &str) -> Option<Operation> {
         let applied = self.context.control.applied_flows();
         applied.flows.iter().filter_map(|flow| self.latest(&flow.id())).find(|operation| operation.id == id)
+    }
+
+    /// The gateway of a flow's pair, unless it has no instances.
+    pub fn gateway(&self, flow: &str) -> Result<Option<GatewayStatus>, OperationError> {
+        let found = self.context.gateway_of(&self.flow(flow)?).map_err(ControlError::Conflict)?;
+        Ok(found.map(|(gateway, _)| gateway))
     }
 
     /// The reports of a pair, the newest first. They are the same for both of its flows.

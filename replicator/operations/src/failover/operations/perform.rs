@@ -9,6 +9,7 @@ use tokio::time::timeout;
 
 use super::age_limits;
 use super::deleted_topics;
+use super::gateways::GatewaySteps;
 use super::grants::Needs;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::schemas::with_schemas;
@@ -36,6 +37,7 @@ impl Steps {
         if step == Step::CloseSource && operation.kind != OperationKind::Failover {
             self.restore_selection().await?;
         }
+        let gateway = || GatewaySteps::new(self, left);
         let done = match step {
             Step::Check => self.check(with, findings).await,
             Step::CloseSource => self.close(Side::Source, operation, findings).await,
@@ -69,6 +71,14 @@ impl Steps {
             Step::CopyCanary => self.copy_canary(left, findings).await,
             Step::WriteCanary => self.write_canary(left.other(), findings).await,
             Step::AwaitClients => self.await_clients(left.other(), findings).await,
+            Step::PrepareGateways => Box::pin(gateway()?.prepare()).await,
+            Step::HoldGateways if operation.kind == OperationKind::Failover => {
+                Box::pin(gateway()?.hold_for_failover()).await
+            }
+            Step::HoldGateways => Box::pin(gateway()?.hold()).await,
+            Step::CarryClients => Box::pin(gateway()?.carry_clients(findings)).await,
+            Step::SwitchGateways => Box::pin(gateway()?.switch(operation)).await,
+            Step::ReleaseGateways => Box::pin(gateway()?.release()).await,
             Step::CountUnsent => unsent::count(self, findings).await,
             Step::SettleUnsent => settle::settle(self, findings).await,
         }?;
@@ -252,6 +262,13 @@ impl Steps {
         let writes::Denied { done, still_open } = writes::close(self, side, findings).await?;
         let is_planned = side == operation.kind.leaves() && operation.kind != OperationKind::Failover;
         if is_planned && still_open.is_none() {
+            return Ok(done);
+        }
+        // The clients of a gateway still read here, and must meet no error.
+        if let Some(reason) = still_open.as_ref().filter(|_| is_planned && operation.has_gateways) {
+            findings.note(format!(
+                "{reason}, so you must stop the producers that do not use the gateway yourself"
+            ));
             return Ok(done);
         }
         let sent = self.send_clients_away(side, operation).await?;

@@ -165,7 +165,8 @@ impl FailoverOperations {
             .context
             .reverse_of(&with_moved_topics(known.clone()), &copied)
             .map_err(OperationError::Target)?;
-        let steps = scoped.planned_steps();
+        let steps = Operation { has_gateways: self.takes_gateway_along(&known, &scoped), ..scoped.clone() }
+            .planned_steps();
         let is_move_back = asked.is_move && asked.kind == OperationKind::Failback;
         let readiness = self.readiness.latest(&if is_move_back { reverse.flow.id() } else { known.id() });
         let surroundings = Surroundings::of(self, &known, asked.kind);

@@ -145,6 +145,10 @@ impl Asked {
                 "no topics, because you have configured the reverse flow {reverse} yourself; moving single topics needs a reverse flow \
                  that Strait creates"
             )),
+            Refusal::SplitsGateway { topic } => OperationError::Undecided(format!(
+                "the gateway's clients use {topic}, and a gateway forwards all topics to one cluster; move the whole flow, or only topics \
+                 that its clients do not use"
+            )),
             Refusal::UnfitWayBack { reason } => OperationError::Unfit { reverse, reason },
             Refusal::Ring { topic } => OperationError::Undecided(format!(
                 "the flows form a ring that brings {topic} back to {source}, so a reverse flow would be a second path for its records; \
@@ -385,6 +389,7 @@ impl FailoverOperations {
             reason: asked.author.reason.clone(),
             is_drill: asked.is_drill,
             is_move: asked.is_move,
+            has_gateways: self.takes_gateway_along(flow, &scoped),
             // The flow does not copy the topics that have moved.
             flow_ran: ran(flow) && (scoped.moving() == TopicSet::ALL || is_outbound),
             reverse_ran: reverse.existing.as_ref().is_some_and(ran),
@@ -409,6 +414,11 @@ impl FailoverOperations {
         let moving =
             copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic));
         admission.circling_topic = around.circling_topic(flow, moving).cloned();
+        if !scoped.moving().is_open_ended() && scoped.kind != OperationKind::Reverse {
+            let gateway = self.context.gateway_of(flow).map_err(ControlError::Conflict)?;
+            let used = gateway.into_iter().flat_map(|(gateway, _)| gateway.topics);
+            admission.gateway_topic = used.into_iter().find(|topic| scoped.moving().contains(topic));
+        }
         if scoped.kind == OperationKind::Promote {
             let closed = around.closed_at_destination(scoped, copied).await;
             admission
@@ -419,6 +429,20 @@ impl FailoverOperations {
             admission.waiting_records = (!waiting.is_incomplete).then(|| waiting.records());
         }
         Ok(admission)
+    }
+
+    /// Whether the operation needs the steps for a gateway. A failover directs it even if no instance is known to be running.
+    pub(super) fn takes_gateway_along(&self, flow: &Flow, scoped: &Operation) -> bool {
+        let left = if scoped.kind.leaves() == Side::Source { &flow.source } else { &flow.target };
+        scoped.moving().is_open_ended()
+            && match scoped.kind {
+                OperationKind::Reverse => false,
+                OperationKind::Failover => self.context.control.gateway_board(flow).directive() != Ok(None),
+                OperationKind::Promote | OperationKind::Failback => self
+                    .context
+                    .gateway_of(flow)
+                    .map_or(true, |found| found.is_some_and(|(gateway, _)| gateway.cluster == *left)),
+            }
     }
 
     /// Whether clients are where the operation takes them from, and nothing else is moving them.

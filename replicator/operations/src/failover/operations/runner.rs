@@ -215,13 +215,21 @@ impl Runner {
     /// Tries a step until it is done, its deadline passes, or somebody aborts the operation.
     async fn attempt(&mut self, lease: &Lease, step: Step) -> Result<Attempts, Stopped> {
         let scale = self.steps.scale();
-        let deadline = Deadline::of(&self.operation, step, scale);
+        let deadline = Deadline::of(&self.operation, step, scale, unix_ms());
+        let held_until = deadline.for_held_clients.map(|left| Instant::now() + left);
+        let left_for_clients = || held_until.map(|until| until.saturating_duration_since(Instant::now()));
         // Each attempt lists the topics again, which must not slow down the flow that it waits for.
         let pause = scale.apply(RETRY_INTERVAL);
         let (mut progressed_at, mut reached) = (Instant::now(), 0);
         loop {
+            if left_for_clients() == Some(Duration::ZERO) {
+                let waits_for = Some(&self.operation.waits_for).filter(|reason| !reason.is_empty());
+                let cause = waits_for.map_or(String::new(), |reason| format!(": {reason}"));
+                return Ok(Attempts::Over(format!("the gateway's clients cannot be held any longer{cause}")));
+            }
             let found_before = self.findings.clone();
-            let tried = self.try_once(step, deadline.attempt).await;
+            let tried =
+                self.try_once(step, left_for_clients().unwrap_or(Duration::MAX).min(deadline.attempt)).await;
             if self.findings != found_before {
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
             }
@@ -230,6 +238,9 @@ impl Runner {
                 Ok(Err(not_done)) => not_done,
                 Err(because) => return Ok(Attempts::AbortAsked(because)),
             };
+            if left_for_clients() == Some(Duration::ZERO) {
+                continue;
+            }
             if progress > reached || awaits_timeout {
                 (reached, progressed_at) = (progress.max(reached), Instant::now());
             }

@@ -15,6 +15,7 @@ use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
+use super::gateways::{Carrying, Roll};
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
@@ -51,6 +52,8 @@ pub(super) struct Steps {
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
     pub(super) unmapped_offsets: UnmappedOffsets,
+    pub(super) roll: Roll,
+    pub(super) carrying: Carrying,
 }
 
 impl Steps {
@@ -71,6 +74,8 @@ impl Steps {
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
             unmapped_offsets: UnmappedOffsets::default(),
+            roll: Roll::default(),
+            carrying: Carrying::default(),
         }
     }
 

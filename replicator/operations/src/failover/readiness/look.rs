@@ -19,7 +19,7 @@ use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_parti
 use super::history::KeptHistory;
 use super::selection::{self, CompiledSelection};
 use super::writers::{Writers, since_clients_left};
-use super::{Evaluations, brokers, history, reverse, schemas, stranded, topics};
+use super::{Evaluations, brokers, gateway, history, reverse, schemas, stranded, topics};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
 
@@ -157,6 +157,7 @@ impl Looker {
             (unknown, _) => unknown,
         };
         let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
+        let gateway = Box::pin(gateway::look(context, clusters, flow)).await;
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
             flow: id.to_owned(),
@@ -179,6 +180,7 @@ impl Looker {
             disks,
             other_writers,
             reverse,
+            gateway,
             next_step_if_inactive: status
                 .inactive
                 .as_ref()

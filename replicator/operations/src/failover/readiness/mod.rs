@@ -2,6 +2,8 @@
 
 // One look at a flow.
 mod look;
+// The clients of a gateway.
+mod gateway;
 // Connections that all flows share.
 mod clusters;
 // What the status tells of the copy, groups and permissions.

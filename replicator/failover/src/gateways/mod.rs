@@ -1,0 +1,24 @@
+//! How operations and the instances of a gateway agree on where clients work.
+//!
+//! They never call each other. Operations write *directives* to the state topics of both clusters, and each instance answers in its
+//! *presence* there. So the instances keep serving without a daemon, and any daemon can continue a switch.
+
+// What gateways must know to continue at the other cluster.
+mod arrival;
+// Which instances an operation has to wait for.
+mod attendance;
+// What operations tell the instances.
+mod directive;
+// What each instance says about itself.
+mod presence;
+// The names of all these records, and reading them.
+mod records;
+// What the clients of a gateway use.
+mod usage;
+
+pub use arrival::{Arrival, CarriedTransaction, Cuts, Producer, Seats, TopicIds};
+pub use attendance::Attendance;
+pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
+pub use presence::Presence;
+pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, owner_of};
+pub use usage::{Offer, Usage, Use, Used};

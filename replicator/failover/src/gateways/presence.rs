@@ -1,0 +1,43 @@
+//! What an instance of a gateway says about itself, about once a second and at both clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Order, Term};
+
+/// An instance that has been silent for this long is no longer shown, and no longer makes a move wait for gateways.
+const FORGOTTEN_AFTER_MS: i64 = 15 * 60_000;
+
+/// The state of one instance.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Presence {
+    /// Grows with each write, so that others can tell silence on their own clocks.
+    pub renewal: u64,
+    pub at_ms: i64,
+    /// It has closed its last connection.
+    pub is_stopped: bool,
+    /// It knows that it has missed no switch.
+    pub is_certain: bool,
+    /// The newest directive that it has carried out. For a hold, none of its writes is in flight.
+    pub confirmed: Option<Order>,
+    /// The cluster to which it forwards, and since which term.
+    pub cluster: Option<String>,
+    pub term: Option<Term>,
+    /// The clusters at which its last renewal has succeeded.
+    pub reaches: BTreeSet<String>,
+    /// The bootstrap address that it advertises.
+    pub address: String,
+    pub connections: usize,
+    /// The client ids with the most connections, and their numbers.
+    pub clients: BTreeMap<String, usize>,
+}
+
+impl Presence {
+    /// Whether the instance may still have clients.
+    pub fn counts_at(&self, now_ms: i64) -> bool {
+        !self.is_stopped && now_ms.saturating_sub(self.at_ms) < FORGOTTEN_AFTER_MS
+    }
+}

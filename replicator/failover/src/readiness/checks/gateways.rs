@@ -1,0 +1,70 @@
+//! Whether the clients of a gateway could continue at the target.
+
+use super::Findings;
+use crate::gateways::LAST_TERM;
+use crate::readiness::facts::Facts;
+use crate::readiness::text::counted;
+
+pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
+    let (flow, target) = (&facts.flow, &facts.target.alias);
+    let gateway = match &facts.gateway {
+        Some(Ok(gateway)) => gateway,
+        Some(Err(reason)) => {
+            findings
+                .failure(reason.clone(), "run the same version of Strait for the gateway and the daemons");
+            return String::new();
+        }
+        None => return String::new(),
+    };
+    for (topic, reason) in &gateway.unfit_topics {
+        findings.failure(
+            format!("the gateway's clients use {topic}, which {reason}"),
+            format!("let {flow} copy the topic with rename = \"identity\" and offsets = \"same\", and recopy it if its offsets differ"),
+        );
+    }
+    for group in &gateway.unsynced_groups {
+        findings.failure(
+            format!("the gateway's clients use the group {group}, which {flow} does not sync"),
+            "change `groups` or `groups_exclude` of the flow",
+        );
+    }
+    for instance in &gateway.cut_off_instances {
+        findings.failure(
+            format!("the gateway instance {instance} cannot reach {target}"),
+            "see that instance's log",
+        );
+    }
+    match &gateway.missing_users {
+        Ok(users) => users.iter().for_each(|user| {
+            findings.failure(
+                format!("the gateway's clients log in as {user}, who has no SCRAM credentials at {target}"),
+                format!("create that user at {target} with the same password"),
+            );
+        }),
+        Err(reason) => findings.unknown(&format!("the SCRAM users of {target} are"), reason),
+    }
+    if gateway.has_overflowed {
+        findings.failure(
+            "the gateway's clients have used more topics, groups and transactional ids than Strait can track".to_owned(),
+            "move with --force; clients that Strait does not know rejoin their groups, and abort one transaction",
+        );
+    }
+    // The last term is kept for a failover.
+    if gateway.next_term >= LAST_TERM {
+        findings.failure(
+            format!("the gateway has reached its limit of {LAST_TERM} moves"),
+            "give both clusters new aliases, and restart the gateway's clients",
+        );
+    }
+    for instance in &gateway.silent_instances {
+        findings.warning(
+            format!("the gateway instance {instance} is silent, so a move first waits 8 s for it"),
+            "start that instance again, or wait until Strait forgets it",
+        );
+    }
+    format!(
+        "the clients of {} use {}, with equal names and offsets",
+        counted(gateway.instances, "gateway instance"),
+        counted(gateway.topics, "topic")
+    )
+}

@@ -1,0 +1,282 @@
+//! The gateway: where it listens, what it advertises, and its limits.
+
+use std::collections::BTreeSet;
+use std::net::Ipv6Addr;
+use std::path::PathBuf;
+
+use strait_client::{ClientIdentity, Identity, SecurityError, Store};
+use strait_replicator_core::selection::full_match;
+
+use super::address::is_address;
+use super::cluster::{Keys, Secret};
+use super::key::{Kind, keys};
+use super::{Configuration, Flow, Problem};
+
+/// Stands for a broker's id in `advertised_host`.
+const ID: &str = "{id}";
+/// Each of these ids takes a socket.
+const MOST_BROKER_IDS: usize = 1_000;
+const BROKER_IDS: &str = "up to 1000 ids, as numbers and ranges with commas between them";
+const PEM: &str = "a file in PEM";
+
+keys! {
+    /// The gateway of one flow's pair of clusters.
+    pub struct Gateway in "gateway." {
+        "Gateway" {
+            /// The flow between whose clusters the gateway moves its clients.
+            flow: String = String::new(), allowed: "a flow's id; empty: the first flow", example: "\"east--west\"";
+            /// Bootstrap address for clients. Unless `advertised_host` has `{id}`, each broker is served at this port plus 1 plus its id.
+            listen: String = "127.0.0.1:19092".to_owned(), allowed: "host:port", example: "\"0.0.0.0:9092\"";
+            /// Host name that clients get for the brokers. With `{id}` in it, all brokers share one port, and TLS tells them apart.
+            advertised_host: String = String::new(), allowed: "a host; empty: that of `listen`", example: "\"b{id}.kafka.example\"";
+            /// Port at which clients reach `listen`, such as that of a load balancer.
+            advertised_port: Option<u16> = None, range: 1..=65_535, example: "9092";
+            /// Ids of the brokers of both clusters that get a port. Clients are not told of other brokers.
+            broker_ids: String = "0-15".to_owned(), allowed: BROKER_IDS, example: "\"1-3,101-103\"";
+            /// Address for health checks and metrics. The other keys of `[http]` apply to it too.
+            http_listen: String = "127.0.0.1:8082".to_owned(), allowed: "host:port", example: "\"0.0.0.0:8082\"";
+            /// Time from SIGTERM until the gateway stops accepting connections, in which a load balancer can notice that it is not ready.
+            shutdown_delay_ms: u64 = 0, range: 0..=600_000, example: "10000";
+            /// Most client connections of one instance. Each needs two open files.
+            max_connections: usize = 20_000, range: 1..=1_000_000, example: "50000";
+            /// Largest request of a client.
+            max_request_bytes: usize = 16 << 20, range: 65_536..=1_073_741_824, example: "104857600";
+            /// Memory for requests and responses above 16 KiB, half for each.
+            memory_bytes: usize = 512 << 20, range: 33_554_432..=1_099_511_627_776, example: "1073741824";
+            /// Topics that clients may read after a forced move, although their offsets differ between the clusters.
+            allow_reads: Vec<String> = Vec::new(), kind: Kind::Patterns, example: "['audit']";
+        }
+        besides {
+            /// Encryption towards clients.
+            tls: Option<GatewayTls>,
+        }
+    }
+}
+
+keys! {
+    /// TLS between clients and the gateway. The table enables it.
+    pub struct GatewayTls in "gateway.tls." {
+        required "Gateway TLS" {
+            /// The gateway's certificate for all advertised names, followed by any intermediate certificates.
+            certificate_file: PathBuf, allowed: PEM, example: "\"/etc/strait/gateway.pem\"";
+            /// Private key of that certificate.
+            key_file: PathBuf, allowed: PEM, example: "\"/etc/strait/gateway.key\"";
+        }
+        "Gateway TLS" {
+            /// Password of the private key.
+            key_password: Option<Secret> = None, example: "\"${env:KEY_PASSWORD}\"";
+            /// File with the password of the private key.
+            key_password_file: Option<PathBuf> = None, allowed: "a file", example: "\"key.password\"";
+            /// Authorities of the clients' certificates. With this key, every client must present a certificate.
+            client_ca_file: Option<PathBuf> = None, allowed: "a file in PEM, with the next three keys", example: "\"clients.pem\"";
+            /// Subjects that clients may have. Leave out those of super users, brokers and Strait.
+            client_subjects: Vec<String> = Vec::new(), kind: Kind::Patterns, example: "['CN=app-[a-z]+,O=Example']";
+            /// An authority that the brokers trust. The gateway has it issue a certificate with each client's subject.
+            issuer_certificate_file: Option<PathBuf> = None, allowed: PEM, example: "\"issuer.pem\"";
+            /// Private key of that authority, without a password.
+            issuer_key_file: Option<PathBuf> = None, allowed: PEM, example: "\"issuer.key\"";
+        }
+    }
+}
+
+impl Gateway {
+    /// The flow that it serves.
+    pub fn flow_in<'a>(&self, configuration: &'a Configuration) -> Option<&'a Flow> {
+        configuration.flows.iter().find(|flow| self.flow.is_empty() || flow.id() == self.flow)
+    }
+
+    /// The host and the port of `listen`, if that is valid.
+    pub fn listen_address(&self) -> Option<(&str, u16)> {
+        let (host, port) = self.listen.rsplit_once(':').filter(|_| is_address(&self.listen, 1))?;
+        Some((host.trim_start_matches('[').trim_end_matches(']'), port.parse().ok()?))
+    }
+
+    /// The host and the port that clients use for `listen`. The host may contain `{id}`.
+    pub fn advertised_address(&self) -> Option<(&str, u16)> {
+        let (host, port) = self.listen_address()?;
+        Some((
+            if self.advertised_host.is_empty() { host } else { &self.advertised_host },
+            self.advertised_port.unwrap_or(port),
+        ))
+    }
+
+    /// The ids that `broker_ids` names, if it is valid.
+    pub fn ids_with_ports(&self) -> Option<BTreeSet<u16>> {
+        let mut ids = BTreeSet::new();
+        for part in self.broker_ids.split(',') {
+            let (first, last) = part.split_once('-').unwrap_or((part, part));
+            let (first, last): (u16, u16) = (first.trim().parse().ok()?, last.trim().parse().ok()?);
+            ids.extend(first..=last);
+            if first > last || ids.len() > MOST_BROKER_IDS {
+                return None;
+            }
+        }
+        Some(ids)
+    }
+
+    pub(super) fn validate(&self, configuration: &Configuration, problems: &mut Vec<Problem>) {
+        let keys = &mut Keys { table: "gateway".to_owned(), problems };
+        if self.flow_in(configuration).is_none() && !self.flow.is_empty() {
+            let ids = Vec::from_iter(configuration.flows.iter().map(Flow::id));
+            keys.problem("flow", &self.flow, &format!("a flow of this file: {}", ids.join(", ")));
+        }
+        if !is_address(&self.http_listen, 0) {
+            keys.problem("http_listen", &self.http_listen, "host:port");
+        }
+        if self.max_request_bytes > self.memory_bytes / 2 {
+            keys.problem("max_request_bytes", &self.max_request_bytes, "at most half of memory_bytes");
+        }
+        check_patterns(keys, "allow_reads", &self.allow_reads);
+        self.validate_addresses(keys);
+        if let Some(tls) = &self.tls {
+            tls.validate(&mut Keys { table: "gateway.tls".to_owned(), problems });
+        }
+    }
+
+    fn validate_addresses(&self, keys: &mut Keys<'_>) {
+        let Some(((_, port), (host, advertised_port))) = self.listen_address().zip(self.advertised_address())
+        else {
+            return keys.problem("listen", &self.listen, "host:port, with a port above 0");
+        };
+        let has_port = host.contains(':') && host.parse::<Ipv6Addr>().is_err();
+        if ["0.0.0.0", "::"].contains(&host)
+            || has_port
+            || !is_address(&format!("{}:1", host.replacen(ID, "1", 1)), 1)
+        {
+            keys.problem(
+                "advertised_host",
+                &host,
+                "the host at which clients reach the gateway, without a port, and with at most one {id}",
+            );
+        } else if host.contains(ID) && self.tls.is_none() {
+            keys.problem("advertised_host", &host, "a host without {id}, unless [gateway.tls] is set");
+        }
+        match self.ids_with_ports().and_then(|ids| ids.last().copied()) {
+            None => keys.problem("broker_ids", &self.broker_ids, BROKER_IDS),
+            Some(last)
+                if !host.contains(ID)
+                    && port.max(advertised_port).checked_add(last).is_none_or(|port| port == u16::MAX) =>
+            {
+                keys.problem("broker_ids", &self.broker_ids, "ids whose ports are at most 65535");
+            }
+            Some(_) => {}
+        }
+    }
+}
+
+impl GatewayTls {
+    /// All files that the table names.
+    pub fn files(&self) -> Vec<PathBuf> {
+        let others = [
+            &self.key_password_file,
+            &self.client_ca_file,
+            &self.issuer_certificate_file,
+            &self.issuer_key_file,
+        ];
+        [&self.certificate_file, &self.key_file]
+            .into_iter()
+            .chain(others.into_iter().flatten())
+            .cloned()
+            .collect()
+    }
+
+    /// Reads the gateway's certificate and key.
+    pub fn identity(&self) -> Result<Identity, SecurityError> {
+        let key_password = Secret::source(self.key_password.as_ref(), self.key_password_file.as_ref());
+        ClientIdentity::Pem {
+            certificate_file: self.certificate_file.clone(),
+            key_file: self.key_file.clone(),
+            key_password,
+        }
+        .read()
+    }
+
+    /// Reads the issuer's certificate and key, if clients log in with certificates.
+    pub fn issuer(&self) -> Result<Option<Identity>, SecurityError> {
+        let files = self.issuer_certificate_file.clone().zip(self.issuer_key_file.clone());
+        files
+            .map(|(certificate_file, key_file)| {
+                ClientIdentity::Pem { certificate_file, key_file, key_password: None }.read()
+            })
+            .transpose()
+    }
+
+    /// The authorities of the clients' certificates.
+    pub fn client_authorities(&self) -> Option<Store> {
+        self.client_ca_file.clone().map(|file| Store { file, password: None })
+    }
+
+    /// The daemons read the same configuration without having these files, so only the gateway reads them.
+    fn validate(&self, keys: &mut Keys<'_>) {
+        keys.password("key_password", self.key_password.as_ref(), self.key_password_file.as_ref(), true);
+        check_patterns(keys, "client_subjects", &self.client_subjects);
+        let given = [
+            ("client_ca_file", self.client_ca_file.is_some()),
+            ("client_subjects", !self.client_subjects.is_empty()),
+            ("issuer_certificate_file", self.issuer_certificate_file.is_some()),
+            ("issuer_key_file", self.issuer_key_file.is_some()),
+        ];
+        if let Some((other, _)) = given.iter().find(|(_, is_given)| *is_given) {
+            for (key, _) in given.iter().filter(|(_, is_given)| !is_given) {
+                keys.problem(key, &"missing", &format!("a value, because {other} is set"));
+            }
+        }
+    }
+}
+
+fn check_patterns(keys: &mut Keys<'_>, key: &str, patterns: &[String]) {
+    for (index, pattern) in patterns.iter().enumerate() {
+        if let Err(error) = full_match(pattern) {
+            keys.problem(
+                &format!("{key}[{index}]"),
+                pattern,
+                &format!("a regular expression: {}", error.reason),
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn wrong_keys(gateway: Value) -> Vec<String> {
+        let clusters = json!({ "east": { "bootstrap": "a:1" }, "west": { "bootstrap": "b:1" } });
+        let file = json!({ "clusters": clusters, "flows": [{ "source": "east", "target": "west" }], "gateway": gateway });
+        let configuration: Configuration = serde_json::from_value(file).expect("a configuration");
+        configuration.validate().into_iter().map(|problem| problem.key).collect()
+    }
+
+    #[test]
+    fn each_mistake_names_its_key() {
+        let tls = json!({ "certificate_file": "a", "key_file": "b" });
+        let cases = [
+            (json!({}), ""),
+            (json!({ "advertised_host": "b{id}.example", "tls": tls }), ""),
+            (json!({ "listen": "[::1]:9092", "broker_ids": "1-3, 1001" }), ""),
+            (json!({ "flow": "west--east" }), "gateway.flow"),
+            (json!({ "listen": "0.0.0.0:9092" }), "gateway.advertised_host"),
+            (json!({ "listen": "localhost:0" }), "gateway.listen"),
+            (json!({ "advertised_host": "b{id}.example" }), "gateway.advertised_host"),
+            (json!({ "advertised_host": "example:9092" }), "gateway.advertised_host"),
+            (json!({ "broker_ids": "3-1" }), "gateway.broker_ids"),
+            (json!({ "broker_ids": "0-60000" }), "gateway.broker_ids"),
+            (json!({ "broker_ids": "50000" }), "gateway.broker_ids"),
+            (json!({ "max_request_bytes": 1 << 30 }), "gateway.max_request_bytes"),
+            (json!({ "allow_reads": ["("] }), "gateway.allow_reads[0]"),
+        ];
+        for (gateway, expected) in cases {
+            assert_eq!(wrong_keys(gateway.clone()).join(" "), expected, "{gateway}");
+        }
+    }
+
+    #[test]
+    fn client_certificates_need_a_pattern_for_their_subjects() {
+        let tls = json!({
+            "certificate_file": "a", "key_file": "b", "client_ca_file": "c", "issuer_certificate_file": "d", "issuer_key_file": "e",
+        });
+        assert_eq!(wrong_keys(json!({ "tls": tls })), ["gateway.tls.client_subjects"]);
+    }
+}

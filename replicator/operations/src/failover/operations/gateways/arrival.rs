@@ -1,0 +1,60 @@
+//! Describes the topics of the side at which the clients of a gateway arrive. The other side is not asked.
+
+use std::collections::BTreeMap;
+
+use strait_failover::gateways::Arrival;
+use strait_failover::operation::Side;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::state_topic::Isolation;
+
+use super::Directives;
+use crate::failover::gateway::unfit_topics;
+use crate::failover::operations::outcome::NotDone;
+use crate::failover::operations::progress::{available_ends, newest_positions};
+use crate::failover::operations::steps::Steps;
+use crate::failover::way_back::with_moved_topics;
+
+/// The arrival at `side`, without any clients that are carried across. It is a cut if that side has stopped copying, and its offsets
+/// have yet to jump.
+pub(super) async fn describe(
+    steps: &Steps,
+    side: Side,
+    directives: &Directives<'_>,
+    is_cut: bool,
+) -> Result<Arrival, NotDone> {
+    let (board, directive) = (directives.board(), directives.newest()?);
+    let (before, usage) =
+        (board.arrival(directive.arrival.as_ref()).map_err(NotDone::lasting)?, board.usage(unix_ms()));
+    let (cluster, alias, flow) = (steps.cluster(side).await?, steps.alias(side)?, steps.configured_flow()?);
+    let incoming = if side == Side::Target { flow.id() } else { flow.reversed().id() };
+    let source_ids: BTreeMap<_, _> = {
+        let known = steps.state(&alias);
+        let state = known.read(&cluster, &alias, Isolation::OutsideTransactions).await?;
+        newest_positions(&state, &incoming)
+            .map(|((topic, _), position)| (topic, position.source_topic_id))
+            .collect()
+    };
+    let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
+    let topics = metadata
+        .topics
+        .iter()
+        .filter(|(name, _)| source_ids.contains_key(*name) || before.topics.contains_key(*name));
+    let mut arrival =
+        before.next(topics.map(|(name, topic)| (name, topic.id, source_ids.get(name).copied())));
+
+    // A way back that has never run selects fewer topics than have equal offsets, so either flow can vouch for one.
+    arrival.with_other_offsets =
+        usage.topics.into_keys().filter(|topic| metadata.topics.contains_key(topic)).collect();
+    for flow in [steps.context.applied_flow(&flow.reversed().id()), Some(flow)].into_iter().flatten() {
+        arrival.with_other_offsets =
+            unfit_topics(&with_moved_topics(flow), &arrival.with_other_offsets).into_keys().collect();
+    }
+    let timeouts = usage.transactional_ids.into_iter().filter_map(|(id, used)| Some((id, used.timeout_ms?)));
+    arrival.transaction_timeouts = timeouts.collect();
+    if is_cut {
+        let ends = available_ends(&cluster, &alias, &Vec::from_iter(arrival.topics.keys().cloned())).await?;
+        arrival
+            .cut(directive.term, ends.into_iter().filter_map(|(place, end)| Some((place, end?))).collect());
+    }
+    Ok(arrival)
+}

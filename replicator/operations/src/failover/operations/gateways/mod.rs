@@ -1,0 +1,305 @@
+//! The steps that take the clients of a gateway along. `strait_failover::gateways` has the records and their rules.
+
+// Describes the start of a term.
+mod arrival;
+// Carries producers and groups across, beside the other steps.
+mod carry;
+// Writes directives, and waits until they are obeyed.
+mod directives;
+// The members of groups at either side.
+mod members;
+// Members that stand in for those of a group.
+mod seats;
+// The transactional producers of the gateway's clients.
+mod transactions;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::gateways::{Directive, Phase, Usage};
+use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::report::{Findings, GroupMove};
+use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+use tokio::time::{sleep, timeout};
+
+pub(super) use carry::Carrying;
+pub(super) use directives::{Directives, Roll};
+
+use super::outcome::{NotDone, Tried, changed, counted, unchanged};
+use super::progress::listed;
+use super::steps::Steps;
+use crate::failover::gateway::{synced_groups, unfit_topics};
+use crate::failover::way_back::with_moved_topics;
+
+/// How long one attempt waits for the instances, before it reports which ones are missing.
+const REPORT_AFTER: Duration = Duration::from_secs(1);
+/// How long a step waits for something that it can do without.
+const PATIENCE: Duration = Duration::from_secs(3);
+const TRANSACTION_INTERVAL: Duration = Duration::from_millis(25);
+
+/// The gateway of the pair, for the steps of one operation.
+pub(super) struct GatewaySteps<'a> {
+    steps: &'a Steps,
+    directives: Directives<'a>,
+    /// The side that clients leave.
+    left: Side,
+}
+
+impl<'a> GatewaySteps<'a> {
+    pub(super) fn new(steps: &'a Steps, left: Side) -> Result<Self, NotDone> {
+        Ok(Self {
+            steps,
+            directives: Directives::new(&steps.context, steps.configured_flow()?, &steps.roll),
+            left,
+        })
+    }
+
+    fn usage(&self) -> Usage {
+        self.directives.board().usage(unix_ms())
+    }
+
+    /// The flow that copies in the direction in which clients move, or else the opposite one.
+    fn outgoing_flow(&self) -> Result<Flow, NotDone> {
+        let flow = self.steps.configured_flow()?;
+        let back =
+            self.steps.context.applied_flow(&flow.reversed().id()).filter(|_| self.left == Side::Target);
+        Ok(with_moved_topics(back.unwrap_or(flow)))
+    }
+
+    /// The directive for a phase. It is the last one if this operation has given that phase already.
+    fn next_directive(&self, phase: Phase) -> Result<Directive, NotDone> {
+        let (last, started_at_ms) = (self.directives.newest()?, self.steps.asked.started_at_ms);
+        if last.order.operation_started_at_ms > started_at_ms {
+            return Err(NotDone::lasting("a later operation has taken over the gateway"));
+        }
+        let is_given = last.order.operation_started_at_ms == started_at_ms && last.phase == phase;
+        Ok(if is_given { last } else { last.followed_by(phase, started_at_ms) })
+    }
+
+    async fn direct_all(&self, phase: Phase) -> Result<(), NotDone> {
+        let directive = self.next_directive(phase)?;
+        self.directives.give_everywhere(&directive).await?;
+        self.directives.await_confirmations(&directive, REPORT_AFTER).await
+    }
+
+    pub(super) async fn prepare(&self) -> Tried {
+        self.direct_all(Phase::Preparing).await?;
+        let (usage, flow) = (self.usage(), self.outgoing_flow()?);
+        let (old, new) = (self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?);
+        // Readiness may not have seen the topics that clients have only just begun to use.
+        let metadata = old.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
+        let unfit =
+            unfit_topics(&flow, usage.topics.keys().filter(|topic| metadata.topics.contains_key(*topic)));
+        if let Some((topic, reason)) = unfit.first_key_value().filter(|_| !self.steps.asked.options.force) {
+            return Err(NotDone::lasting(format!("the gateway's clients use {topic}, which {reason}")));
+        }
+        for (cluster, side) in [(&old, self.left), (&new, self.left.other())] {
+            let alias = self.steps.alias(side)?;
+            transactions::check_access(cluster, &alias, &usage).await?;
+        }
+        // This also starts the group coordinators of a cluster that has never had a group.
+        members::of(&new, &synced_groups(&flow, &usage).0)
+            .await
+            .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+        changed(format!(
+            "the gateway's clients use {}, {} and {}",
+            counted(usage.topics.len(), "topic"),
+            counted(usage.groups.len(), "group"),
+            counted(usage.transactional_ids.len(), "transactional id")
+        ))
+    }
+
+    /// A producer cannot begin a transaction without the response to its last EndTxn. So the gateway holds those responses until no
+    /// transaction is open, and then holds all writes. If a transaction has slipped in, the next attempt lets it end.
+    pub(super) async fn hold(&self) -> Tried {
+        let (old, alias) = (self.steps.cluster(self.left).await?, self.steps.alias(self.left)?);
+        let open = async || {
+            transactions::open(&old, &self.usage()).await.map_err(|error| NotDone::at_cluster(&alias, &error))
+        };
+        let still_open =
+            |ids: &[String]| NotDone::not_yet(format!("transactions are open at {alias}: {}", listed(ids)));
+        let mut ids = open().await?;
+        if !ids.is_empty() {
+            self.direct_all(Phase::EndingTransactions).await?;
+            let ended = async {
+                while !ids.is_empty() {
+                    sleep(TRANSACTION_INTERVAL).await;
+                    ids = open().await?;
+                }
+                Ok::<_, NotDone>(())
+            };
+            match timeout(REPORT_AFTER, ended).await {
+                Ok(ended) => ended?,
+                Err(_) => return Err(still_open(&ids)),
+            }
+        }
+        self.direct_all(Phase::Holding).await?;
+        let ids = open().await?;
+        if !ids.is_empty() {
+            return Err(still_open(&ids));
+        }
+        self.start_carrying().await?;
+        changed("the gateway holds all writes, and none of its clients has an open transaction")
+    }
+
+    /// A failover waits for no transaction, and only briefly for instances that may still reach the old cluster.
+    pub(super) async fn hold_for_failover(&self) -> Tried {
+        let (directive, alias) = (self.next_directive(Phase::Holding)?, self.steps.alias(self.left.other())?);
+        self.directives.give(&directive, &alias).await?;
+        let confirmed = self.directives.await_confirmations(&directive, REPORT_AFTER);
+        // Members from an earlier stay, or the seats of a move that this one replaces, would keep the groups from rejoining.
+        let cleared = async {
+            if directive.cluster != alias {
+                self.remove_members(self.left.other()).await;
+            }
+        };
+        match tokio::join!(confirmed, cleared) {
+            (Ok(()), ()) => changed("the gateway holds all writes"),
+            (Err(missing), ()) => changed(format!("the gateway was told to hold all writes, but {missing}")),
+        }
+    }
+
+    async fn start_carrying(&self) -> Result<(), NotDone> {
+        let (directive, board) = (self.directives.newest()?, self.directives.board());
+        let before = board.arrival(directive.arrival.as_ref()).map_err(NotDone::lasting)?;
+        let clusters = (self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?);
+        self.steps
+            .carrying
+            .start(clusters, self.outgoing_flow()?, self.usage(), (directive.term, before))
+            .await;
+        Ok(())
+    }
+
+    /// Stores what the instances need at the other side. In a planned move, the groups get their final offsets there first.
+    pub(super) async fn carry_clients(&self, findings: &mut Findings) -> Tried {
+        let (directive, operation) = (self.directives.newest()?, &self.steps.asked);
+        let alias = self.steps.alias(self.left.other())?;
+        if directive.cluster == alias {
+            return unchanged(format!("the gateway's clients have not left {alias}"));
+        }
+        let is_planned = operation.kind != OperationKind::Failover;
+        let mut arrival =
+            arrival::describe(self.steps, self.left.other(), &self.directives, !is_planned).await?;
+        if is_planned {
+            self.start_carrying().await?;
+            let carried = self.steps.carrying.result().await?;
+            carried.notes.iter().for_each(|note| findings.note(note.clone()));
+            (arrival.transactions, arrival.seats, arrival.rejoining_clients) =
+                (carried.transactions, carried.seats, carried.rejoining_clients);
+            arrival.moved_groups =
+                self.move_groups(&arrival.seats.keys().cloned().collect(), findings).await?;
+        }
+        self.directives.store_arrival(&operation.id, &arrival, &alias).await?;
+        changed(match is_planned {
+            true => format!(
+                "carried across {} and the members of {}",
+                counted(arrival.transactions.len(), "transactional producer"),
+                counted(arrival.seats.len(), "group")
+            ),
+            false => "stored where the copy of each partition ends".to_owned(),
+        })
+    }
+
+    /// Moves the offsets of the groups that have no seats, without waiting for their members. Returns the ids of all that have moved.
+    async fn move_groups(
+        &self,
+        seated: &BTreeSet<String>,
+        findings: &mut Findings,
+    ) -> Result<BTreeSet<String>, NotDone> {
+        let ids = BTreeSet::from_iter(synced_groups(&self.outgoing_flow()?, &self.usage()).0);
+        if ids.is_empty() {
+            return Ok(ids);
+        }
+        let readers = self.steps.readers_among(self.left, Some(ids.clone())).await?;
+        let (with_seats, others): (Vec<_>, Vec<_>) =
+            readers.into_iter().partition(|reader| seated.contains(&reader.id));
+        findings.groups.clear();
+        if !others.is_empty() {
+            self.steps.move_groups(self.left, others, false, findings).await?;
+        }
+        findings.groups.extend(with_seats.into_iter().map(|reader| GroupMove {
+            skipped: Some(0),
+            replayed: Some(0),
+            ..GroupMove::new(
+                &reader.id,
+                GroupState::Synced,
+                "the gateway has carried its members across".to_owned(),
+                reader.offsets,
+            )
+        }));
+        Ok(ids)
+    }
+
+    /// The groups that [`Self::carry_clients`] has moved.
+    pub(super) fn moved_groups(&self) -> BTreeSet<String> {
+        self.directives
+            .board()
+            .arrival_of(&self.steps.asked.id)
+            .map(|(_, arrival)| arrival.moved_groups)
+            .unwrap_or_default()
+    }
+
+    pub(super) async fn switch(&self, operation: &Operation) -> Tried {
+        let record =
+            self.steps.context.active_record(&self.steps.configured_flow()?).map_err(NotDone::not_yet)?;
+        let record = record
+            .filter(|record| record.operation == operation.id)
+            .ok_or_else(|| NotDone::not_yet("the active side is not yet stored"))?;
+        let directive = self.serve_at_destination(&record).await?;
+        let found =
+            format!("the gateway forwards to {} in term {}", directive.cluster, directive.term.number());
+        if operation.kind == OperationKind::Failover {
+            return changed(found);
+        }
+        // An instance that has yet to switch still forwards heartbeats, and its clients would rejoin if their members were gone.
+        let confirmed = self.directives.await_confirmations(&directive, PATIENCE).await;
+        self.remove_members(self.left).await;
+        changed(confirmed.map_or_else(|missing| format!("{found}, but {missing}"), |()| found.clone()))
+    }
+
+    /// Lets the instances serve at the side to which the operation of `record` takes clients, in a new term unless they are there.
+    pub(super) async fn serve_at_destination(&self, record: &ActiveRecord) -> Result<Directive, NotDone> {
+        let (last, alias) = (self.directives.newest()?, self.steps.alias(self.left.other())?);
+        let directive = match self.directives.board().arrival_of(&record.operation) {
+            _ if last.cluster == alias && last.phase == Phase::Serving => last,
+            _ if last.cluster == alias => last.followed_by(Phase::Serving, record.operation_started_at_ms),
+            Some((stored, _)) => last.switched_to(&alias, record, stored),
+            // Applications may have written since, so it is too late to tell where the copy ended.
+            None => {
+                let arrival =
+                    arrival::describe(self.steps, self.left.other(), &self.directives, false).await?;
+                last.switched_to(
+                    &alias,
+                    record,
+                    self.directives.store_arrival(&record.operation, &arrival, &alias).await?,
+                )
+            }
+        };
+        self.directives.give(&directive, &alias).await?;
+        Ok(directive)
+    }
+
+    pub(super) async fn release(&self) -> Tried {
+        let directive = self.next_directive(Phase::Serving)?;
+        self.steps.carrying.cancel().await;
+        self.directives.give(&directive, &directive.cluster).await?;
+        if self.steps.alias(self.left)? == directive.cluster {
+            self.remove_members(self.left.other()).await;
+        }
+        changed(format!("the gateway forwards to {} again", directive.cluster))
+    }
+
+    /// Ends the memberships of the gateway's groups at a side. Those that remain end with their sessions.
+    async fn remove_members(&self, side: Side) {
+        let removed = async {
+            let groups = Vec::from_iter(self.usage().groups.into_keys());
+            members::remove(&self.steps.cluster(side).await?, &groups).await.map_err(NotDone::not_yet)
+        };
+        if let Err(error) = timeout(PATIENCE, removed).await.map_err(NotDone::not_yet).flatten() {
+            tracing::warn!(flow = self.steps.id, side = side.as_str(), %error, "failed to remove the members of the gateway's groups, so they stay until their sessions end");
+        }
+    }
+}

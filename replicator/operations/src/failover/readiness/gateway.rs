@@ -1,0 +1,73 @@
+//! Gathers what would keep the clients of a gateway from continuing at a flow's target.
+
+use std::collections::BTreeSet;
+
+use strait_client::Cluster;
+use strait_failover::readiness::facts::{GatewayFacts, Known};
+use strait_replicator_flow::configuration::Flow;
+
+use super::clusters::Clusters;
+use crate::failover::FailoverContext;
+use crate::failover::gateway::{GatewayInstance, synced_groups, unfit_topics};
+
+/// `None` unless a gateway forwards to the flow's source.
+pub(super) async fn look(
+    context: &FailoverContext,
+    clusters: &Clusters,
+    flow: &Flow,
+) -> Option<Known<GatewayFacts>> {
+    let (gateway, usage) = match context.gateway_of(flow).transpose()? {
+        Ok(found) => Some(found).filter(|(gateway, _)| gateway.cluster == flow.source)?,
+        Err(reason) => return Some(Err(reason)),
+    };
+    let (mut unfit, (_, mut unsynced_groups)) =
+        (unfit_topics(flow, &gateway.topics), synced_groups(flow, &usage));
+    // A topic that was deleted, and a group that has no members any more, keep nobody from moving.
+    if !unfit.is_empty() || !unsynced_groups.is_empty() {
+        let names = Vec::from_iter(unfit.keys().cloned());
+        if let Ok((topics, groups)) = clusters.ask(&flow.source, |source| in_use(source, &names)).await {
+            unfit.retain(|topic, _| topics.contains(topic));
+            unsynced_groups.retain(|group| groups.contains(group));
+        }
+    }
+    let missing_users = match usage.scram_users.is_empty() {
+        true => Ok(Vec::new()),
+        false => clusters
+            .ask(&flow.target, scram_users)
+            .await
+            .map(|users| usage.scram_users.keys().filter(|user| !users.contains(*user)).cloned().collect()),
+    };
+    let names = |is_named: &dyn Fn(&GatewayInstance) -> bool| {
+        gateway.instances.iter().filter(|one| is_named(one)).map(|one| one.name.clone()).collect()
+    };
+    let term = context.active_record(flow).ok().flatten().map_or(0, |record| record.term);
+    Some(Ok(GatewayFacts {
+        instances: gateway.instances.len(),
+        silent_instances: names(&|one| one.is_silent),
+        cut_off_instances: names(&|one| !one.is_silent && !one.reaches.contains(&flow.target)),
+        topics: gateway.topics.len(),
+        unfit_topics: unfit.into_iter().collect(),
+        unsynced_groups,
+        missing_users,
+        has_overflowed: usage.overflowed_at_ms.is_some(),
+        next_term: term.max(gateway.term).saturating_add(1),
+    }))
+}
+
+/// Those of `topics` that exist, and the consumer groups that may have members.
+async fn in_use(cluster: Cluster, topics: &[String]) -> Known<(BTreeSet<String>, BTreeSet<String>)> {
+    let metadata = cluster.refresh(Some(topics)).await.map_err(|error| error.to_string())?;
+    let groups = cluster.list_groups().await.map_err(|error| error.to_string())?;
+    let groups = groups.into_iter().filter(|group| {
+        group.is_of_consumers() && !strait_replicator_flow::flow::IDLE_STATES.contains(&group.state.as_str())
+    });
+    Ok((
+        topics.iter().filter(|topic| metadata.topics.contains_key(*topic)).cloned().collect(),
+        groups.map(|group| group.group_id).collect(),
+    ))
+}
+
+async fn scram_users(cluster: Cluster) -> Known<BTreeSet<String>> {
+    let users = cluster.describe_scram_users().await.map_err(|error| error.to_string())?;
+    Ok(users.into_iter().map(|user| user.name).collect())
+}
