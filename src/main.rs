@@ -102,6 +102,8 @@ enum Command {
     Config(command::config::Arguments),
     /// Show who changed what.
     Audit(command::audit::Arguments),
+    /// Run a proxy that takes running clients along in a move.
+    Gateway(command::gateway::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
     /// Use Kafka clients, diagnostics, benchmarks and other tools.
@@ -139,6 +141,7 @@ fn main() -> ExitCode {
         Command::Replicate(arguments) => command::replicate::run(&arguments, log),
         Command::Status(arguments) => command::status::run(arguments),
         Command::Move(arguments) => command::flow::move_clients::run(arguments),
+        Command::Gateway(arguments) => command::gateway::run(&arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),
         Command::Flow(arguments) => command::flow::run(arguments),
         Command::Failover(arguments) => command::flow::failover::run(arguments),

@@ -30,6 +30,6 @@ pub use metrics::{Families, Kind, Registry, metrics};
 pub use otlp::{OtlpError, OtlpExporter, OtlpSettings};
 pub use problem::Problem;
 pub use process::register;
-pub use reload::Source;
+pub use reload::{Reloaded, Source};
 pub use server::Server;
 pub use tls::Certificates;

@@ -51,7 +51,7 @@ impl<T: 'static> Source<T> {
 type Fingerprint = (u64, u64, i64, i64);
 
 /// The last good value of a source.
-pub(crate) struct Reloaded<T> {
+pub struct Reloaded<T> {
     /// What it is, for the log.
     name: &'static str,
     source: Source<T>,
@@ -66,7 +66,7 @@ struct State<T> {
 
 impl<T: Send + Sync + 'static> Reloaded<T> {
     /// Reads it for the first time. Blocks.
-    pub(crate) fn new(name: &'static str, source: Source<T>) -> Result<Self, String> {
+    pub fn new(name: &'static str, source: Source<T>) -> Result<Self, String> {
         // Taken first: what changes while it is read is seen at the next look.
         let seen = source.fingerprints();
         let value = Arc::new(source.read()?);
@@ -74,7 +74,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
     }
 
     /// The value as it is in the files, seen at most a second ago. Others get the last one while one caller looks.
-    pub(crate) async fn current(self: &Arc<Self>) -> Arc<T> {
+    pub async fn current(self: &Arc<Self>) -> Arc<T> {
         {
             let mut state = self.state();
             if state.looked.elapsed() < INTERVAL {

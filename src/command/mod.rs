@@ -14,6 +14,7 @@ mod daemon;
 pub(crate) mod demo;
 pub(crate) mod events;
 pub(crate) mod flow;
+pub(crate) mod gateway;
 pub(crate) mod group;
 pub(crate) mod health;
 pub(crate) mod init;

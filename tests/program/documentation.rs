@@ -42,6 +42,7 @@ fn every_metric_is_in_code_and_documentation_and_what_is_drawn_is_there() {
         + include_str!("../../replicator/daemon/src/metrics.rs")
         + include_str!("../../broker/node/src/process/metrics.rs")
         + include_str!("../../broker/node/src/backup/metrics.rs")
+        + include_str!("../../gateway/proxy/src/metrics.rs")
         + include_str!("../../http/src/process.rs");
     // Names that code puts together.
     let changes = ["client_quotas", "scram_users"]

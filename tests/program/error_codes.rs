@@ -39,7 +39,7 @@ fn a_planted_error_without_a_code_is_found() {
 #[test]
 fn every_logged_error_has_a_documented_code() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let files = ["http", "replicator", "src"]
+    let files = ["gateway", "http", "replicator", "src"]
         .into_iter()
         .flat_map(|folder| support::files::below(folder, &[]).expect("the project's files"))
         .filter(|path| path.extension().is_some_and(|extension| extension == "rs"));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use strait_server::FrameMemory;
 
 use crate::settings::{Settings, broker_keys};
 
@@ -14,42 +14,14 @@ const REQUEST_BYTES: usize = 256 << 20;
 /// How long a request that was read in part waits for memory.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// For long requests (`queued.max.request.bytes`); short ones are bounded by the number of connections.
-#[derive(Debug)]
-pub(crate) struct RequestMemory {
-    permits: Arc<Semaphore>,
-    patience: Duration,
-}
-
-/// A part of it, given back when it is dropped.
-pub(crate) type RequestShare = OwnedSemaphorePermit;
-
-impl RequestMemory {
-    pub(crate) fn new(settings: &Settings) -> Self {
-        let longest = settings.size(broker_keys::SOCKET_REQUEST_MAX_BYTES);
-        let bytes = match settings.size(broker_keys::QUEUED_MAX_REQUEST_BYTES) {
-            0 => REQUEST_BYTES.max(longest),
-            bytes => bytes,
-        };
-        Self::with_bytes(bytes, PATIENCE)
-    }
-
-    pub(crate) fn with_bytes(bytes: usize, patience: Duration) -> Self {
-        let permits = Arc::new(Semaphore::new(bytes.min(Semaphore::MAX_PERMITS)));
-        Self { permits, patience }
-    }
-
-    /// This many bytes where they are left now.
-    pub(crate) fn take_now(&self, bytes: usize) -> Option<RequestShare> {
-        Arc::clone(&self.permits).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
-    }
-
-    /// Waits a while for this many bytes; none: others hold them. First come, first served.
-    pub(crate) async fn take(&self, bytes: usize) -> Option<RequestShare> {
-        let bytes = u32::try_from(bytes).ok()?;
-        let taken = Arc::clone(&self.permits).acquire_many_owned(bytes);
-        tokio::time::timeout(self.patience, taken).await.ok()?.ok()
-    }
+/// The memory for long requests (`queued.max.request.bytes`).
+pub(crate) fn request_memory(settings: &Settings) -> FrameMemory {
+    let longest = settings.size(broker_keys::SOCKET_REQUEST_MAX_BYTES);
+    let bytes = match settings.size(broker_keys::QUEUED_MAX_REQUEST_BYTES) {
+        0 => REQUEST_BYTES.max(longest),
+        bytes => bytes,
+    };
+    FrameMemory::new("queued.max.request.bytes", bytes, PATIENCE)
 }
 
 /// For records in responses: of clients that do not read, the responses stay in memory.
@@ -121,14 +93,5 @@ mod tests {
         assert_eq!(memory.take_up_to(80).bytes(), 0);
         drop((first, second));
         assert_eq!(memory.take_up_to(200).bytes(), 100);
-    }
-
-    #[tokio::test]
-    async fn a_request_waits_for_memory_but_not_for_ever() {
-        let memory = RequestMemory::with_bytes(100, Duration::from_millis(10));
-        let share = memory.take(60).await.expect("there is enough");
-        assert!(memory.take(60).await.is_none());
-        drop(share);
-        assert!(memory.take(100).await.is_some());
     }
 }

@@ -17,7 +17,7 @@ use crate::state::counters::{ErrorCounts, FetchedBytes, RequestCounts, RequestDu
 use crate::state::decompressors::Decompressors;
 use crate::state::fetch_session::FetchSessions;
 use crate::state::groups::GroupCoordinator;
-use crate::state::memory::{RequestMemory, ResponseMemory};
+use crate::state::memory::{ResponseMemory, request_memory};
 use crate::state::replication::Replication;
 use crate::state::topics::Topics;
 use crate::state::transactions::TransactionCoordinator;
@@ -45,7 +45,7 @@ pub(crate) struct Node {
     pub(crate) request_durations: RequestDurations,
     pub(crate) errors: ErrorCounts,
     pub(crate) fetched: FetchedBytes,
-    pub(crate) request_memory: Arc<RequestMemory>,
+    pub(crate) request_memory: Arc<strait_server::FrameMemory>,
     pub(crate) response_memory: Arc<ResponseMemory>,
     pub(crate) decompressors: Decompressors,
     pub(crate) tasks: TaskWatch,
@@ -81,7 +81,7 @@ impl Node {
             authorizer: Arc::clone(controller.authorizer()),
             quotas: Arc::clone(controller.quotas()),
             controller,
-            request_memory: Arc::new(RequestMemory::new(&settings)),
+            request_memory: Arc::new(request_memory(&settings)),
             response_memory: Arc::new(ResponseMemory::new(&settings)),
             settings,
             replication: OnceLock::new(),

@@ -29,12 +29,14 @@ use tokio::time::{Instant, timeout};
 
 use crate::config::ClientConfig;
 use crate::error::{ConnectionError, UnsupportedApiError};
+use crate::security::Identity;
 use crate::sync::lock;
+use crate::transport::BoxedStream;
 use exchange::Exchange;
 use reauthentication::keep_authenticated;
 use sasl::Authenticator;
 use shared::{Outgoing, Queued, Shared};
-use tls::Opened;
+use tls::{Opened, Presented};
 
 pub use exchange::{Call, Pending};
 
@@ -52,7 +54,7 @@ impl Connection {
             Some(authenticator) => Some((authenticator.prepare(address).await?, authenticator)),
             None => None,
         };
-        let connection = Self::over(config, address, connect(config, address).await?);
+        let connection = Self::over(config, address, connect(config, address, Presented::Own).await?);
         connection.negotiate().await?;
         if let Some((prepared, authenticator)) = login {
             let lifetime = connection.authenticate(&authenticator, prepared).await?;
@@ -192,14 +194,30 @@ impl Connection {
     }
 }
 
+/// Opens a stream to a broker on behalf of somebody else, who sends the requests and logs in. It uses the transport and the trusted
+/// certificates of `config`, but presents only `identity`, and never the certificate of `config`.
+pub async fn open_stream_for(
+    config: &ClientConfig,
+    address: &str,
+    identity: Option<Identity>,
+) -> Result<BoxedStream, ConnectionError> {
+    Ok(connect(config, address, Presented::Other(identity)).await?.stream)
+}
+
 /// Opens a stream and encrypts it, within the connect timeout.
-async fn connect(config: &ClientConfig, address: &str) -> Result<Opened, ConnectionError> {
+async fn connect(
+    config: &ClientConfig,
+    address: &str,
+    presented: Presented,
+) -> Result<Opened, ConnectionError> {
     let opened = timeout(config.connect_timeout, async {
         let opened = config.transport.open(address).await;
         let stream =
             opened.map_err(|source| ConnectionError::Connect { address: address.to_owned(), source })?;
         match &config.security.tls {
-            Some(settings) => tls::connect(settings, config.transport.inline_pem(), address, stream).await,
+            Some(settings) => {
+                tls::connect(settings, config.transport.inline_pem(), presented, address, stream).await
+            }
             None => Ok(Opened { stream, certificates: Vec::new() }),
         }
     });

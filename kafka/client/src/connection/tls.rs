@@ -9,7 +9,7 @@ use tokio::io::BufReader;
 use tokio_rustls::TlsConnector;
 
 use crate::error::ConnectionError;
-use crate::security::{InlinePem, SecurityError, TlsConfig};
+use crate::security::{Identity, InlinePem, SecurityError, TlsConfig};
 use crate::transport::BoxedStream;
 
 /// Without a buffer below it, rustls makes a system call for every 4 KiB that it reads.
@@ -24,19 +24,30 @@ pub(super) struct Opened {
     pub(super) certificates: Vec<CertificateDer<'static>>,
 }
 
+/// Whose certificate the broker gets.
+pub(super) enum Presented {
+    /// That of the settings, if they have one.
+    Own,
+    Other(Option<Identity>),
+}
+
 /// Encrypts a stream to `address` and verifies the broker's certificate.
 pub(super) async fn connect(
     tls: &TlsConfig,
     inline: Option<&InlinePem>,
+    presented: Presented,
     address: &str,
     stream: BoxedStream,
 ) -> Result<Opened, ConnectionError> {
     let own = |source| ConnectionError::Security { address: address.to_owned(), source };
     let (read, inline, name) = (tls.clone(), inline.cloned(), server_name(address).map_err(own)?);
-    let config = tokio::task::spawn_blocking(move || read.client_config(inline.as_ref()))
-        .await
-        .map_err(|error| io_failure(address, io::Error::other(error)))?
-        .map_err(own)?;
+    let config = tokio::task::spawn_blocking(move || match presented {
+        Presented::Own => read.client_config(inline.as_ref()),
+        Presented::Other(identity) => read.client_config_for(inline.as_ref(), identity),
+    })
+    .await
+    .map_err(|error| io_failure(address, io::Error::other(error)))?
+    .map_err(own)?;
     let stream = BufReader::with_capacity(READ_BUFFER, stream);
     match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
         Ok(mut stream) => {

@@ -55,6 +55,19 @@ impl TlsConfig {
         builder.with_client_auth_cert(chain, key).map_err(|error| unusable(file, &error.to_string()))
     }
 
+    /// The same with the certificate of somebody else, or with none.
+    pub(crate) fn client_config_for(
+        &self,
+        inline: Option<&InlinePem>,
+        identity: Option<Identity>,
+    ) -> Result<ClientConfig, SecurityError> {
+        let builder = self.with_trust(inline)?;
+        let Some(Identity { chain, key }) = identity else { return Ok(builder.with_no_client_auth()) };
+        builder
+            .with_client_auth_cert(chain, key)
+            .map_err(|error| unusable(Path::new("the client's certificate"), &error.to_string()))
+    }
+
     fn with_trust(
         &self,
         inline: Option<&InlinePem>,

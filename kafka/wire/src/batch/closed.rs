@@ -77,10 +77,15 @@ impl ClosedBatch {
         Err(CorruptBatchError { base_offset: self.header.base_offset, stored: self.header.crc, computed })
     }
 
+    /// The batch with another producer id, epoch and sequence, and with everything else as it was. The payload is neither read nor copied.
+    pub fn with_producer(&self, producer_id: i64, producer_epoch: i16, base_sequence: i32) -> StampedBatch {
+        self.with_header(BatchHeader { producer_id, producer_epoch, base_sequence, ..self.header })
+    }
+
     /// The batch with another producer. The payload is neither read nor copied.
     pub fn restamp(&self, stamp: Stamp) -> StampedBatch {
         let transactional = if stamp.transactional { TRANSACTIONAL } else { 0 };
-        let mut header = BatchHeader {
+        self.with_header(BatchHeader {
             base_offset: 0,
             partition_leader_epoch: -1,
             attributes: Attributes(self.header.attributes.codec_bits() | transactional),
@@ -88,7 +93,10 @@ impl ClosedBatch {
             producer_epoch: stamp.producer_epoch,
             base_sequence: stamp.base_sequence,
             ..self.header
-        };
+        })
+    }
+
+    fn with_header(&self, mut header: BatchHeader) -> StampedBatch {
         let before = &self.bytes[CRC_START..HEADER_LENGTH];
         let payload = self.payload();
         header.crc = crc::patch(self.header.crc, before, &header.write()[CRC_START..], payload.len());

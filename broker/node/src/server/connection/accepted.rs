@@ -7,15 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_core::principal::ANONYMOUS;
+use strait_server::{Frames, ReadHalf, WriteHalf, plain_halves, tls_halves};
 use tokio::net::TcpStream;
 
-use super::frames::Frames;
 use super::{Connection, is_gone};
 use crate::request::Session;
 use crate::server::sasl::Sasl;
 use crate::settings::{Endpoint, broker_keys};
 use crate::state::node::Node;
-use crate::tls::{ReadHalf, Tls, WriteHalf, halves};
+use crate::tls::Tls;
 
 /// A connection that a listener accepted.
 pub(crate) struct AcceptedConnection {
@@ -51,10 +51,7 @@ impl AcceptedConnection {
         let idle = u64::try_from(self.node.settings.number(broker_keys::CONNECTIONS_MAX_IDLE_MS)).ok();
         let idle = idle.map(Duration::from_millis);
         let (halves, principal) = match self.tls {
-            None => {
-                let (reader, writer) = self.stream.into_split();
-                ((reader.into(), writer.into()), ANONYMOUS.to_owned())
-            }
+            None => (plain_halves(self.stream), ANONYMOUS.to_owned()),
             // Boxed: few connections have it, and all would hold its room.
             Some(tls) => Box::pin(encrypted(&tls, self.stream, idle)).await?,
         };
@@ -80,5 +77,5 @@ async fn encrypted(tls: &Tls, stream: TcpStream, idle: Option<Duration>) -> io::
     let unnamed =
         || io::Error::other("no rule in ssl.principal.mapping.rules matches the client's certificate");
     let principal = tls.principal(&stream).ok_or_else(unnamed)?;
-    Ok((halves(stream), principal))
+    Ok((tls_halves(stream), principal))
 }

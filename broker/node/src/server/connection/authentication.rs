@@ -7,6 +7,7 @@ use bytes::Bytes;
 use strait_broker_core::sasl::{
     Authenticated, Expected, Mechanism, SaslExchange, SaslSession, Step, TokenContext, UnexpectedRequestError,
 };
+use strait_server::write_all;
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Decoder, Message, Request, RequestHeader, response_frame};
 use strait_wire::error_code::ErrorCode;
@@ -14,7 +15,7 @@ use strait_wire::message::api_versions::ApiVersionsRequest;
 use strait_wire::message::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use strait_wire::message::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use super::{Connection, write};
+use super::Connection;
 use crate::api::dispatch::{self, Reply};
 use crate::api::read_header;
 use crate::request::Session;
@@ -88,7 +89,7 @@ impl Connection {
                 // As in Kafka the response is delayed, to slow down guessing.
                 tokio::time::sleep(sasl.settings.failure_delay).await;
                 if let Some(answer) = answer {
-                    write::write_all(&mut self.writer, answer, self.idle).await?;
+                    write_all(&mut self.writer, answer, self.idle).await?;
                 }
                 Ok(false)
             }
@@ -229,7 +230,7 @@ impl Conversation<'_> {
 
     async fn send(&mut self, segments: Vec<Bytes>) -> Result<(), Failure> {
         let idle = self.connection.idle;
-        Ok(write::write_all(&mut self.connection.writer, segments, idle).await?)
+        Ok(write_all(&mut self.connection.writer, segments, idle).await?)
     }
 }
 

@@ -5,11 +5,9 @@
 mod accepted;
 // Authentication.
 mod authentication;
-// Frames of bounded size out of a stream.
-mod frames;
 // From frames to replies; requests that are answered together.
 mod requests;
-// Responses in segments, without copying them together.
+// Responses with ranges of files.
 mod write;
 
 use std::io;
@@ -18,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_core::sasl::SaslSession;
+use strait_server::{Frame, Frames, ReadHalf, WriteHalf};
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Decoder, RequestHeader};
 use tokio::io::AsyncWriteExt;
@@ -26,11 +25,8 @@ use crate::request::Session;
 use crate::server::sasl::Sasl;
 use crate::state::node::Node;
 use crate::system::clock::monotonic_ms;
-use crate::tls::{ReadHalf, WriteHalf};
 
 pub(crate) use accepted::AcceptedConnection;
-
-use frames::{Frame, Frames};
 
 /// How long closing a stream with TLS may take.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

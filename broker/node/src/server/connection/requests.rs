@@ -9,17 +9,15 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 
 use strait_broker_core::quota::QuotaKind;
+use strait_server::{Frame, MemoryShare, WriteHalf};
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Decoder, RequestHeader};
 use tokio::time::Instant;
 
-use super::frames::Frame;
 use super::{Connection, write};
 use crate::api::dispatch::{self, Reply, RequestError};
 use crate::api::read_header;
 use crate::request::{RequestContext, ThreadTime};
-use crate::state::memory::RequestShare;
-use crate::tls::WriteHalf;
 
 /// Most requests that are answered together, and most bytes in them: with more, writes of usual batches get no cheaper.
 const MOST_REQUESTS: usize = 16;
@@ -30,7 +28,7 @@ pub(super) struct ReceivedRequest {
     context: RequestContext,
     key: ApiKey,
     pub(super) body: Decoder,
-    memory: Option<RequestShare>,
+    memory: Option<MemoryShare>,
 }
 
 /// Requests that are handled together.

@@ -1,18 +1,17 @@
-//! Responses in segments, in vectored writes: record data is not copied.
+//! Writes responses whose records the kernel sends from the files of a log.
 
-use std::collections::VecDeque;
 use std::io::{self, IoSlice};
-
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
+use rustix::fs::sendfile;
+use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
 use strait_broker_log::FileRange;
-use tokio::io::{AsyncWrite, AsyncWriteExt};
-
-use crate::tls::WriteHalf;
-
-/// Slices of one write.
-const SLICES: usize = 64;
+use strait_server::{WriteHalf, within, write_all};
+use tokio::io::{AsyncWrite, Interest};
+use tokio::net::TcpStream;
 
 /// Writes segments, and a range of a file in place of each empty one.
 pub(super) async fn write_answer(
@@ -25,67 +24,72 @@ pub(super) async fn write_answer(
         let gap = segments.iter().position(Bytes::is_empty).ok_or(io::ErrorKind::InvalidData)?;
         let rest = segments.split_off(gap + 1);
         segments.pop();
-        write_all(&mut writer.before_file()?, segments, idle).await?;
+        write_all(&mut BeforeFile(plain(writer)?), segments, idle).await?;
         let mut sent = 0;
         while sent < range.length {
-            sent += within(idle, writer.send_file(range, sent)).await?;
+            sent += within(idle, send_file(plain(writer)?, range, sent)).await?;
         }
         segments = rest;
     }
     write_all(writer, segments, idle).await
 }
 
-/// Fails when the client takes nothing for as long as `idle`.
-pub(super) async fn write_all(
-    writer: &mut (impl AsyncWrite + Unpin),
-    segments: Vec<Bytes>,
-    idle: Option<Duration>,
-) -> io::Result<()> {
-    let mut segments = VecDeque::from(segments);
-    while !segments.is_empty() {
-        let slices: Vec<IoSlice<'_>> =
-            segments.iter().take(SLICES).map(|bytes| IoSlice::new(bytes)).collect();
-        let mut written = within(idle, writer.write_vectored(&slices)).await?;
-        if written == 0 {
-            return Err(io::ErrorKind::WriteZero.into());
+/// The kernel cannot send files over TLS.
+fn plain(writer: &mut WriteHalf) -> io::Result<&TcpStream> {
+    match &*writer {
+        WriteHalf::Plain(half) => Ok(half.as_ref()),
+        WriteHalf::Tls(_) => Err(io::ErrorKind::Unsupported.into()),
+    }
+}
+
+/// Has the kernel send a part of a file, of which `sent` bytes were sent. Returns how many more were.
+async fn send_file(stream: &TcpStream, range: &FileRange, sent: usize) -> io::Result<usize> {
+    let file = range.descriptor().ok_or(io::ErrorKind::Unsupported)?;
+    loop {
+        stream.writable().await?;
+        let mut position = range.position + sent as u64;
+        let send = || Ok(sendfile(stream, file, Some(&mut position), range.length - sent)?);
+        match stream.try_io(Interest::WRITABLE, send) {
+            Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            sent => return sent,
         }
-        while let Some(first) = segments.front_mut() {
-            if written < first.len() {
-                first.advance(written);
-                break;
+    }
+}
+
+/// Bytes that the kernel keeps until those of a file come after them, so that both travel together.
+struct BeforeFile<'a>(&'a TcpStream);
+
+impl AsyncWrite for BeforeFile<'_> {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(context, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let flags = SendFlags::MORE | SendFlags::NOSIGNAL;
+        let send = || Ok(sendmsg(self.0, slices, &mut SendAncillaryBuffer::default(), flags)?);
+        loop {
+            ready!(self.0.poll_write_ready(context))?;
+            match self.0.try_io(Interest::WRITABLE, send) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                sent => return Poll::Ready(sent),
             }
-            written -= first.len();
-            segments.pop_front();
         }
     }
-    within(idle, writer.flush()).await
-}
 
-async fn within<T>(idle: Option<Duration>, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    match idle {
-        Some(idle) => tokio::time::timeout(idle, work).await.unwrap_or(Err(io::ErrorKind::TimedOut.into())),
-        None => work.await,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn all_segments_are_written_in_order() {
-        let segments: Vec<Bytes> = (0..200_u8).map(|byte| vec![byte; usize::from(byte)].into()).collect();
-        let expected = segments.concat();
-        let mut written = Vec::new();
-        write_all(&mut written, segments, None).await.expect("written");
-        assert_eq!(written, expected);
+    fn is_write_vectored(&self) -> bool {
+        true
     }
 
-    #[tokio::test]
-    async fn who_does_not_read_is_not_waited_for() {
-        let (mut writer, _reader) = tokio::io::duplex(64);
-        let written =
-            write_all(&mut writer, vec![vec![1; 100].into()], Some(Duration::from_millis(10))).await;
-        assert_eq!(written.expect_err("not taken").kind(), io::ErrorKind::TimedOut);
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
     }
 }

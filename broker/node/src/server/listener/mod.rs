@@ -1,8 +1,6 @@
 //! The broker's listeners: each accepted connection is counted, gets the listener's advertised address, and is served in a
 //! task of its own.
 
-// Sockets.
-mod bind;
 // Limits for connections.
 mod connection_limiter;
 
@@ -14,6 +12,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use strait_broker_core::sasl::Mechanism;
+use strait_server::{accept, bind};
 use strait_wire::message::broker_registration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -29,8 +28,6 @@ use crate::settings::{Endpoint, Listener as Configured, SettingError, Settings, 
 use crate::state::node::Node;
 use crate::tls::{Tls, TlsError};
 
-/// A pause after a failed accept, e.g. when there are too many open files.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Connections get this long to be answered when the broker stops.
 const DRAIN: Duration = Duration::from_secs(5);
 /// Most connections of a listener that are held before they are closed.
@@ -72,7 +69,7 @@ impl Listener {
             };
             let backlog =
                 u32::try_from(settings.size(broker_keys::SOCKET_LISTEN_BACKLOG_SIZE)).unwrap_or(u32::MAX);
-            let socket = bind::bind(&configured.host, configured.port, backlog).await.map_err(failed)?;
+            let socket = bind(&configured.host, configured.port, backlog).await.map_err(failed)?;
             let local = socket.local_addr().map_err(failed)?;
             let advertised =
                 configured.advertised.clone().map(|endpoint| Arc::new(with_port(endpoint, local)));
@@ -110,9 +107,7 @@ impl Listener {
     /// Closes each new connection, without end: clients of a broker that is starting go to another one at once.
     pub(crate) async fn refuse(&self) {
         loop {
-            if self.socket.accept().await.is_err() {
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
+            drop(accept(&self.socket, self.name()).await);
         }
     }
 
@@ -138,16 +133,8 @@ impl Listener {
     ) {
         let held = Arc::new(Semaphore::new(MOST_HELD));
         loop {
-            let (stream, peer) = match self.socket.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(listener = self.name(), %error, "failed to accept a client connection");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                    continue;
-                }
-            };
+            let (stream, peer) = accept(&self.socket, self.name()).await;
             while connections.try_join_next().is_some() {}
-            let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
             let ip_rate = node.quotas.connections(peer.ip());
             let permit = match limiter.admit(self.name(), peer.ip(), ip_rate).await {
                 Decision::Serve(permit) => permit,

@@ -1,8 +1,5 @@
 //! TLS at a listener: the broker's certificate, read again when its files change, and the name in the client's.
 
-// Streams with and without it.
-mod stream;
-
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,18 +7,15 @@ use std::time::SystemTime;
 
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::aws_lc_rs::default_provider;
-use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{NoClientAuth, WebPkiClientVerifier};
 use rustls::version::{TLS12, TLS13};
-use rustls::{RootCertStore, ServerConfig, SupportedCipherSuite, SupportedProtocolVersion};
+use rustls::{RootCertStore, ServerConfig, SupportedCipherSuite};
 use strait_broker_core::principal::{self, ANONYMOUS};
 use strait_broker_core::topic_config::BrokerConfigs;
 use strait_client::{ClientIdentity, Identity, SecurityError, system_trust, trusted_from_pem};
+use strait_server::{ClientCertificates, TlsSetupError};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-
-pub(crate) use stream::{ReadHalf, WriteHalf, halves};
 
 use crate::settings::{ClientAuth, IdentitySource, Listener, Settings, TlsSettings, TrustSource};
 use crate::system::threads::blocking;
@@ -153,15 +147,19 @@ fn config(settings: &TlsSettings) -> Result<Arc<ServerConfig>, TlsError> {
             Identity::from_pem("ssl.keystore.key", chain, key, key_password.as_ref())?
         }
     };
-    let versions: Vec<&'static SupportedProtocolVersion> =
-        [(settings.has_tls_1_3, &TLS13), (settings.has_tls_1_2, &TLS12)]
-            .into_iter()
-            .filter_map(|(is_on, version)| is_on.then_some(version))
-            .collect();
-    let builder = ServerConfig::builder_with_provider(Arc::new(provider(&settings.ciphers)?));
-    let builder = builder.with_protocol_versions(&versions)?;
-    let builder = builder.with_client_cert_verifier(verifier(settings)?);
-    Ok(Arc::new(builder.with_single_cert(chain, key)?))
+    let mut tls = strait_server::TlsSettings::new(chain, key);
+    let versions = [(settings.has_tls_1_3, &TLS13), (settings.has_tls_1_2, &TLS12)];
+    tls.versions = versions.into_iter().filter_map(|(is_on, version)| is_on.then_some(version)).collect();
+    tls.provider = provider(&settings.ciphers)?;
+    tls.clients = match settings.client_auth {
+        ClientAuth::None => ClientCertificates::None,
+        ClientAuth::Requested => ClientCertificates::Requested(roots(&settings.trust)?),
+        ClientAuth::Required => ClientCertificates::Required(roots(&settings.trust)?),
+    };
+    tls.server_config().map_err(|error| match error {
+        TlsSetupError::Tls(error) => error.into(),
+        TlsSetupError::Verifier(error) => error.into(),
+    })
 }
 
 /// With those ciphers only that are named, or all.
@@ -178,18 +176,6 @@ fn provider(names: &[String]) -> Result<CryptoProvider, TlsError> {
         true => Err(TlsError::Ciphers { given: names.join(","), known }),
         false => Ok(provider),
     }
-}
-
-fn verifier(settings: &TlsSettings) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
-    if settings.client_auth == ClientAuth::None {
-        return Ok(Arc::new(NoClientAuth));
-    }
-    let roots = Arc::new(roots(&settings.trust)?);
-    let builder = WebPkiClientVerifier::builder_with_provider(roots, Arc::new(default_provider()));
-    Ok(match settings.client_auth {
-        ClientAuth::Requested => builder.allow_unauthenticated().build()?,
-        ClientAuth::None | ClientAuth::Required => builder.build()?,
-    })
 }
 
 fn roots(trust: &TrustSource) -> Result<RootCertStore, TlsError> {

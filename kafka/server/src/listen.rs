@@ -1,17 +1,20 @@
-//! Binding the sockets of listeners.
+//! Binds the sockets of listeners, and accepts their connections.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
 
 use rustix::net::sockopt::set_tcp_congestion;
-use tokio::net::{TcpListener, TcpSocket, lookup_host};
+use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
 
 /// Congestion control without timers between packets, which every Linux has. The system's own may have them (BBR): within a
 /// machine they take longer than the packets.
 const UNPACED: &str = "reno";
+/// The pause after a failed accept, for example when there are too many open files.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Listens with room for `backlog` clients that were not accepted yet. Without a host on all addresses of the machine.
-pub(super) async fn bind(host: &str, port: u16, backlog: u32) -> io::Result<TcpListener> {
+pub async fn bind(host: &str, port: u16, backlog: u32) -> io::Result<TcpListener> {
     let addresses: Vec<SocketAddr> = if host.is_empty() {
         // Of both families, where the machine has both.
         let all = [IpAddr::V6(Ipv6Addr::UNSPECIFIED), IpAddr::V4(Ipv4Addr::UNSPECIFIED)];
@@ -29,6 +32,19 @@ pub(super) async fn bind(host: &str, port: u16, backlog: u32) -> io::Result<TcpL
         }
     }
     Err(last)
+}
+
+/// Waits for the next connection to the listener with this name. An IPv4 client of an IPv6 socket gets its IPv4 address.
+pub async fn accept(socket: &TcpListener, listener: &str) -> (TcpStream, SocketAddr) {
+    loop {
+        match socket.accept().await {
+            Ok((stream, peer)) => return (stream, SocketAddr::new(peer.ip().to_canonical(), peer.port())),
+            Err(error) => {
+                tracing::warn!(listener, %error, "failed to accept a client connection");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
 }
 
 /// The first address that a name has in Java: of IPv4, where it has one. `localhost` is then where clients and health

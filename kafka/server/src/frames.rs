@@ -8,8 +8,8 @@ use bytes::{Buf, Bytes, BytesMut};
 use strait_wire::api_key::ApiKey;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::state::memory::{RequestMemory, RequestShare};
-use crate::tls::ReadHalf;
+use crate::memory::{FrameMemory, MemoryShare};
+use crate::stream::ReadHalf;
 
 /// A long frame's buffer grows by at most this much, or by what it holds, ahead of the bytes that came.
 const GROWTH: usize = 1 << 20;
@@ -26,7 +26,8 @@ const KEY: usize = 2;
 /// Shortest request: key, version, correlation id, no client id.
 const SHORTEST: usize = 10;
 
-pub(super) struct Frames<R> {
+/// Reads the frames of one stream.
+pub struct Frames<R> {
     reader: R,
     /// Bytes that were read and belong to no frame yet.
     buffer: BytesMut,
@@ -35,19 +36,21 @@ pub(super) struct Frames<R> {
     allowed: RangeInclusive<usize>,
     max_request_bytes: usize,
     /// Long frames are counted in it.
-    memory: Arc<RequestMemory>,
+    memory: Arc<FrameMemory>,
+    /// The most that a long frame's buffer gets at first.
+    growth: usize,
 }
 
 /// A frame without its length, and its part of the memory for requests.
 #[derive(Debug)]
-pub(super) struct Frame {
-    pub(super) bytes: Bytes,
-    pub(super) memory: Option<RequestShare>,
+pub struct Frame {
+    pub bytes: Bytes,
+    pub memory: Option<MemoryShare>,
 }
 
 /// A stream that may know when there is something to read, so that an idle one needs no buffer, and how much.
-pub(super) trait Readable {
-    async fn readable(&self) -> io::Result<()>;
+pub trait Readable {
+    fn readable(&self) -> impl Future<Output = io::Result<()>> + Send;
 
     /// Bytes that came and were not read, as far as is known.
     fn waiting(&self) -> usize {
@@ -75,24 +78,52 @@ impl Readable for ReadHalf {
     }
 }
 
+impl<S: Send> Readable for tokio::io::ReadHalf<S> {
+    fn readable(&self) -> impl Future<Output = io::Result<()>> + Send {
+        std::future::ready(Ok(()))
+    }
+}
+
 impl<R: AsyncRead + Readable + Unpin> Frames<R> {
-    pub(super) fn new(reader: R, max_request_bytes: usize, memory: Arc<RequestMemory>) -> Self {
+    pub fn new(reader: R, max_request_bytes: usize, memory: Arc<FrameMemory>) -> Self {
         let allowed = SHORTEST..=max_request_bytes;
-        Self { reader, buffer: BytesMut::new(), read_bytes: FIRST_READ, allowed, max_request_bytes, memory }
+        Self {
+            reader,
+            buffer: BytesMut::new(),
+            read_bytes: FIRST_READ,
+            allowed,
+            max_request_bytes,
+            memory,
+            growth: GROWTH,
+        }
+    }
+
+    /// Reads the responses of a broker. Their lengths are trusted, so a buffer never has to grow.
+    pub fn of_responses(reader: R, max_response_bytes: usize, memory: Arc<FrameMemory>) -> Self {
+        Self {
+            allowed: 0..=max_response_bytes,
+            growth: usize::MAX,
+            ..Self::new(reader, max_response_bytes, memory)
+        }
+    }
+
+    /// Counts long frames in this memory from now on.
+    pub fn count_in(&mut self, memory: Arc<FrameMemory>) {
+        self.memory = memory;
     }
 
     /// Takes frames of these lengths from now on.
-    pub(super) fn allow(&mut self, lengths: RangeInclusive<usize>) {
+    pub fn allow(&mut self, lengths: RangeInclusive<usize>) {
         self.allowed = lengths;
     }
 
     /// Takes frames that can be requests from now on.
-    pub(super) fn allow_requests(&mut self) {
+    pub fn allow_requests(&mut self) {
         self.allow(SHORTEST..=self.max_request_bytes);
     }
 
     /// Whether the next frame was read already.
-    pub(super) fn has_whole(&self) -> bool {
+    pub fn has_whole(&self) -> bool {
         let length = self.buffer.first_chunk::<LENGTH>().map(|length| i32::from_be_bytes(*length));
         let length = length.and_then(|length| usize::try_from(length).ok());
         length.is_some_and(|length| length <= self.buffer.len() - LENGTH)
@@ -100,7 +131,7 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
 
     /// The next frame; `None` at the end of the stream between two frames. Dropping the future
     /// loses nothing but a long frame.
-    pub(super) async fn next(&mut self) -> io::Result<Option<Frame>> {
+    pub async fn next(&mut self) -> io::Result<Option<Frame>> {
         loop {
             if let Some(length) = self.announced()? {
                 let whole = LENGTH + length;
@@ -125,7 +156,7 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
 
     /// The next frame where it is a request of `key`, is not longer than `most`, has come whole and there is memory for it
     /// now.
-    pub(super) async fn next_of(&mut self, key: ApiKey, most: usize) -> io::Result<Option<Frame>> {
+    pub async fn next_of(&mut self, key: ApiKey, most: usize) -> io::Result<Option<Frame>> {
         if self.buffer.len() < LENGTH + KEY && (self.reader.waiting() == 0 || !self.read().await?) {
             return Ok(None);
         }
@@ -175,8 +206,8 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
 
     /// A frame that is longer than what was read gets a buffer of its own.
     async fn long_frame(&mut self, length: usize) -> io::Result<Frame> {
-        let mut memory = self.take_memory(length.min(GROWTH)).await?;
-        let mut frame = Vec::with_capacity(length.min(GROWTH));
+        let mut memory = take(&self.memory, length.min(self.growth)).await?;
+        let mut frame = Vec::with_capacity(length.min(self.growth));
         loop {
             self.fill(&mut frame, length).await?;
             let missing = length - frame.len();
@@ -184,7 +215,7 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
                 return Ok(Frame { bytes: frame.into(), memory: Some(memory) });
             }
             let more = missing.min(GROWTH.max(frame.len()));
-            memory.merge(self.take_memory(more).await?);
+            memory.merge(take(&self.memory, more).await?);
             frame.reserve_exact(more);
         }
     }
@@ -196,20 +227,15 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
         let end = length.min(frame.capacity());
         while frame.len() < end {
             let mut limited = (&mut self.reader).take((end - frame.len()) as u64);
-            if limited.read_buf(frame).await? == 0 {
+            if self.memory.unless_stalled(limited.read_buf(frame)).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
         Ok(())
     }
 
-    async fn take_memory(&self, bytes: usize) -> io::Result<RequestShare> {
-        let taken = self.memory.take(bytes).await;
-        taken.ok_or_else(|| io::Error::other("no memory is available for the request, because other requests have used up queued.max.request.bytes"))
-    }
-
     /// Completes when the client has disconnected, which only reading shows: a little is read ahead.
-    pub(super) async fn closed(&mut self) {
+    pub async fn closed(&mut self) {
         while self.buffer.len() < READ_AHEAD {
             self.buffer.reserve(READ_BUFFER);
             match self.reader.read_buf(&mut self.buffer).await {
@@ -219,6 +245,10 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
         }
         std::future::pending().await
     }
+}
+
+async fn take(memory: &FrameMemory, bytes: usize) -> io::Result<MemoryShare> {
+    memory.take(bytes).await.ok_or_else(|| memory.shortage())
 }
 
 #[cfg(test)]
@@ -246,8 +276,8 @@ mod tests {
     }
 
     /// For one frame of 30,000 bytes at a time.
-    fn memory() -> Arc<RequestMemory> {
-        Arc::new(RequestMemory::with_bytes(40_000, Duration::from_millis(10)))
+    fn memory() -> Arc<FrameMemory> {
+        Arc::new(FrameMemory::new("the limit", 40_000, Duration::from_millis(10)))
     }
 
     fn frames(bytes: &[u8]) -> Frames<&[u8]> {
@@ -332,7 +362,7 @@ mod tests {
     #[tokio::test]
     async fn a_short_frame_needs_none() {
         let (mut client, server) = tokio::io::duplex(4);
-        let (allowed, memory) = (64 << 10, Arc::new(RequestMemory::with_bytes(0, Duration::ZERO)));
+        let (allowed, memory) = (64 << 10, Arc::new(FrameMemory::new("the limit", 0, Duration::ZERO)));
         let mut frames = Frames::new(server, allowed, memory);
         let sent = [&READ_BUFFER.to_be_bytes()[4..], &vec![7; READ_BUFFER]].concat();
         let (written, read) = tokio::join!(client.write_all(&sent), frames.next());

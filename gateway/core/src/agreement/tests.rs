@@ -1,0 +1,197 @@
+use strait_failover::gateways::{Arrival, Term, arrival_records};
+use strait_failover::operation::{Operation, OperationKind, Options, Step};
+
+use super::*;
+use crate::gate::Acknowledgement;
+
+const EAST: usize = 0;
+const WEST: usize = 1;
+
+/// The gateway's records in both state topics, and the active side.
+#[derive(Default)]
+struct Clusters {
+    records: [BTreeMap<String, String>; 2],
+    active: [Option<ActiveRecord>; 2],
+}
+
+fn at(seconds: f64) -> Now {
+    Now::new((seconds * 1_000.0) as u64, 1_000_000 + (seconds * 1_000.0) as i64)
+}
+
+fn instance(name: &str, assumed: Option<&str>) -> Agreement {
+    Agreement::new(name.to_owned(), ["east", "west"].map(str::to_owned), assumed.map(str::to_owned), |_| {
+        false
+    })
+}
+
+impl Clusters {
+    /// Renews at these sides once a second, as the followers do.
+    fn renew(&mut self, instance: &mut Agreement, sides: &[usize], seconds: std::ops::RangeInclusive<u32>) {
+        for (now, &side) in seconds.flat_map(|second| sides.iter().map(move |side| (at(second.into()), side)))
+        {
+            let Renewal { written, gone } = instance.renewal(side, now);
+            let presence = Presence::record(&instance.presence(now), &instance.instance);
+            self.records[side].extend(written.into_iter().chain([presence]));
+            gone.iter()
+                .flat_map(|name| Records::names_of(name))
+                .for_each(|name| drop(self.records[side].remove(&name)));
+            instance.on_read(
+                side,
+                Records::default().updated(&self.records[side]),
+                self.active[side].clone(),
+                Some(format!("id-{side}")),
+            );
+            instance.on_renewed(side, now, now);
+        }
+    }
+
+    fn newest(&self) -> Directive {
+        Board(self.records.each_ref().map(|records| Records::default().updated(records)))
+            .directive()
+            .expect("intact")
+            .expect("a directive")
+    }
+
+    fn direct(&mut self, phase: Phase) -> Order {
+        let directive = self.newest().followed_by(phase, 5_000);
+        self.records.iter_mut().for_each(|records| records.extend([directive.record()]));
+        directive.order
+    }
+
+    /// Only west learns of it.
+    fn fail_over(&mut self, directs_gateway: bool) {
+        let mut failover = Operation::new("east--west", OperationKind::Failover, Options::default(), 5_000);
+        for step in [Step::CloseSource, Step::OpenTarget] {
+            failover.begin(step, 5_000);
+            failover.finish(String::new(), true, 5_000);
+        }
+        let (record, (stored, arrival)) = (
+            ActiveRecord::of(&failover, ("east", "west"), None),
+            arrival_records(&failover.id, &Arrival::default()),
+        );
+        let switched = self.newest().switched_to("west", &record, stored).record();
+        self.records[WEST].extend(arrival.into_iter().chain([switched]).filter(|_| directs_gateway));
+        self.active[WEST] = Some(record);
+    }
+}
+
+/// Where an instance forwards writes.
+fn writes_at(instance: &Agreement, now: Now) -> Option<&str> {
+    instance
+        .route()
+        .filter(|route| instance.gate(now).pass(route.term(), now).is_some())
+        .map(|route| route.cluster())
+}
+
+fn serving() -> (Clusters, Agreement) {
+    let (mut clusters, mut first) = (Clusters::default(), instance("a", None));
+    clusters.renew(&mut first, &[EAST, WEST], 0..=1);
+    assert_eq!(writes_at(&first, at(1.0)), Some("east"));
+    (clusters, first)
+}
+
+#[test]
+fn one_cluster_keeps_the_lease_and_it_ends_five_seconds_after_the_last_renewal() {
+    let (mut clusters, mut gateway) = serving();
+    clusters.renew(&mut gateway, &[EAST], 2..=600);
+    let gate = gateway.gate(at(600.0));
+    assert_eq!([604.9, 605.0].map(|second| gate.is_open(at(second))), [true, false]);
+    // The machine was suspended, so only the time of day has advanced.
+    assert!(!gate.is_open(Now { unix_ms: at(700.0).unix_ms, ..at(601.0) }));
+}
+
+#[test]
+fn a_hold_is_confirmed_only_when_no_write_is_in_flight() {
+    let (mut clusters, mut gateway) = serving();
+    let pass = gateway.gate(at(1.0)).pass(Term::FIRST, at(1.0)).expect("it is open");
+    let hold = clusters.direct(Phase::Holding);
+    clusters.renew(&mut gateway, &[EAST], 2..=2);
+    assert_eq!(writes_at(&gateway, at(2.0)), None);
+    assert_eq!(gateway.gate(at(2.0)).acknowledgement(pass, at(2.0)), Acknowledgement::Now);
+    assert_eq!([1, 0, 1].map(|writes| gateway.confirm(writes) == Some(hold)), [false, true, true]);
+}
+
+#[test]
+fn a_suspended_instance_acknowledges_a_write_only_if_no_switch_has_passed_it() {
+    for (is_aborted, expected) in [(true, Acknowledgement::Now), (false, Acknowledgement::Never)] {
+        let (mut clusters, mut gateway) = serving();
+        let pass = gateway.gate(at(1.0)).pass(Term::FIRST, at(1.0)).expect("it is open");
+        let verdict =
+            |gateway: &Agreement, second| gateway.gate(at(second)).acknowledgement(pass, at(second));
+        clusters.direct(Phase::Holding);
+        assert_eq!(verdict(&gateway, 20.0), Acknowledgement::Later);
+        clusters.renew(&mut gateway, &[EAST, WEST], 20..=21);
+        assert_eq!(verdict(&gateway, 21.0), Acknowledgement::Later);
+        if is_aborted {
+            _ = clusters.direct(Phase::Serving)
+        } else {
+            clusters.fail_over(true)
+        }
+        clusters.renew(&mut gateway, &[EAST, WEST], 22..=22);
+        assert_eq!(verdict(&gateway, 22.0), expected);
+    }
+}
+
+#[test]
+fn an_instance_that_returns_hears_both_clusters_before_it_writes_and_tells_the_outdated_one() {
+    let (mut clusters, mut gateway) = serving();
+    clusters.fail_over(true);
+    clusters.renew(&mut gateway, &[EAST], 30..=30);
+    assert_eq!(writes_at(&gateway, at(30.0)), None);
+    clusters.renew(&mut gateway, &[WEST, EAST], 31..=31);
+    assert_eq!(writes_at(&gateway, at(31.0)), Some("west"));
+    assert!(clusters.records[EAST].contains_key(&clusters.newest().record().0));
+}
+
+#[test]
+fn a_start_with_one_cluster_needs_a_recent_instance_or_the_operators_word() {
+    for (second, assumed, expected) in [
+        (50, None, Some("east")),
+        (70, None, None),
+        (70, Some("east"), Some("east")),
+        (70, Some("west"), None),
+    ] {
+        let ((mut clusters, _), mut second_instance) = (serving(), instance("b", assumed));
+        clusters.renew(&mut second_instance, &[EAST], second..=second + 3);
+        let now = at(f64::from(second + 3));
+        assert_eq!(writes_at(&second_instance, now), expected, "{second} s, {assumed:?}");
+        assert_eq!(
+            second_instance.doubt(now).is_some_and(|doubt| doubt.contains("--assume")),
+            expected.is_none()
+        );
+    }
+}
+
+#[test]
+fn instances_that_do_not_know_cannot_vouch_for_each_other() {
+    let ((mut clusters, mut returned), mut started) = (serving(), instance("b", None));
+    for second in 100..110 {
+        clusters.renew(&mut returned, &[EAST], second..=second);
+        clusters.renew(&mut started, &[EAST], second..=second);
+    }
+    assert_eq!((writes_at(&returned, at(109.0)), writes_at(&started, at(109.0))), (None, None));
+}
+
+#[test]
+fn writes_wait_if_a_move_has_not_directed_the_gateway_and_a_new_gateway_starts_at_the_active_side() {
+    let (mut clusters, mut gateway) = serving();
+    clusters.fail_over(false);
+    clusters.renew(&mut gateway, &[EAST, WEST], 2..=3);
+    assert_eq!(writes_at(&gateway, at(3.0)), None);
+    let (mut without_gateway, mut first) =
+        (Clusters { active: clusters.active, ..Clusters::default() }, instance("b", None));
+    without_gateway.renew(&mut first, &[EAST, WEST], 0..=1);
+    assert_eq!(
+        (writes_at(&first, at(1.0)), without_gateway.newest().shown_cluster_id.as_deref()),
+        (Some("west"), Some("id-1"))
+    );
+}
+
+#[test]
+fn the_presence_of_a_dead_instance_is_removed_after_two_minutes() {
+    let ((mut clusters, _), mut survivor) = (serving(), instance("b", None));
+    for (until, expected) in [(2..=120, true), (121..=125, false)] {
+        clusters.renew(&mut survivor, &[EAST, WEST], until);
+        assert_eq!(clusters.records[WEST].contains_key("presence/a"), expected);
+    }
+}

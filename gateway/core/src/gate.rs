@@ -1,0 +1,102 @@
+//! What may pass an instance at one moment. Each connection asks before it forwards a write, and again before it acknowledges one.
+
+use std::time::Duration;
+
+use strait_failover::gateways::{Phase, Term};
+use strait_replicator_core::lease::{Lease, Moment};
+
+/// A reading of both clocks. The monotonic one stands still while a machine is suspended, and the other one can be set back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Now {
+    pub monotonic_ms: u64,
+    pub unix_ms: i64,
+}
+
+/// The state of an instance, as far as its connections need it.
+#[derive(Clone, Copy, Debug)]
+pub struct Gate {
+    pub(crate) term: Term,
+    /// It is `Holding` too while the instance cannot tell where clients work.
+    pub(crate) phase: Phase,
+    pub(crate) lease: Option<Lease<Now>>,
+    /// How often the lease has expired.
+    pub(crate) lapses: u64,
+}
+
+/// The permission with which a write was forwarded.
+#[derive(Clone, Copy, Debug)]
+pub struct Pass {
+    term: Term,
+    lapses: u64,
+    is_ending_transactions: bool,
+}
+
+/// Whether the response to a write may reach its client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Acknowledgement {
+    Now,
+    Later,
+    /// A move may have gone on without this instance, and not copied that write.
+    Never,
+}
+
+impl Now {
+    pub fn new(monotonic_ms: u64, unix_ms: i64) -> Self {
+        Self { monotonic_ms, unix_ms }
+    }
+}
+
+impl Moment for Now {
+    fn since(self, earlier: Self) -> Duration {
+        self.monotonic_ms.since(earlier.monotonic_ms).max(self.unix_ms.since(earlier.unix_ms))
+    }
+}
+
+impl Pass {
+    /// Whether the response to an EndTxn with this pass must wait for [`Gate::lets_transactions_begin`].
+    pub fn is_ending_transactions(self) -> bool {
+        self.is_ending_transactions
+    }
+}
+
+impl Gate {
+    pub const CLOSED: Self = Self { term: Term::FIRST, phase: Phase::Holding, lease: None, lapses: 0 };
+
+    pub fn term(&self) -> Term {
+        self.term
+    }
+
+    fn has_lease(&self, now: Now) -> bool {
+        self.lease.is_some_and(|lease| lease.is_valid_at(now))
+    }
+
+    pub fn is_open(&self, now: Now) -> bool {
+        self.phase != Phase::Holding && self.has_lease(now)
+    }
+
+    /// The permission to forward a write to the cluster of `term`, unless it must wait.
+    pub fn pass(&self, term: Term, now: Now) -> Option<Pass> {
+        let is_ending_transactions = self.phase == Phase::EndingTransactions;
+        (self.term == term && self.is_open(now)).then_some(Pass {
+            term,
+            lapses: self.lapses,
+            is_ending_transactions,
+        })
+    }
+
+    /// A planned move waits for the writes of an instance that keeps its lease. One that has lost it, as by being suspended, must first
+    /// learn that no move has begun meanwhile.
+    pub fn acknowledgement(&self, pass: Pass, now: Now) -> Acknowledgement {
+        match self.lapses == pass.lapses && self.has_lease(now) || self.is_open(now) {
+            _ if self.term != pass.term => Acknowledgement::Never,
+            true => Acknowledgement::Now,
+            false => Acknowledgement::Later,
+        }
+    }
+
+    /// Whether the responses to EndTxn that were held in `term` may go. After a switch, the next transaction begins at the new cluster.
+    pub fn lets_transactions_begin(&self, term: Term) -> bool {
+        self.term != term || matches!(self.phase, Phase::Serving | Phase::Preparing)
+    }
+}

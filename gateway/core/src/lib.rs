@@ -1,0 +1,33 @@
+//! The rules of the gateway. Pure: no clock, sockets, files or randomness.
+//!
+//! A [`Session`] turns the frames of one client into those for one broker and back, so that two clusters look like one. An
+//! [`Agreement`] decides which cluster that is, and when writes must wait.
+
+// The addresses that clients get for brokers.
+mod addresses;
+// Where clients work, and whether this instance may forward their writes.
+mod agreement;
+// The APIs that the gateway offers.
+mod apis;
+// What may pass at one moment.
+mod gate;
+// Follows a client's SASL exchange.
+mod login;
+// Tells a client that a held request must go elsewhere.
+mod refusal;
+// A request whose header has been read.
+mod request;
+// The cluster of one term, as clients see it.
+mod route;
+// One connection.
+mod session;
+// One file for each family of requests.
+mod translate;
+
+pub use addresses::Addresses;
+pub use agreement::{Agreement, Renewal};
+pub use apis::Need;
+pub use gate::{Acknowledgement, Gate, Now, Pass};
+pub use request::{Incoming, Violation};
+pub use route::Route;
+pub use session::{Action, Expected, Noted, Reply, Session, SessionSettings};

@@ -1,0 +1,108 @@
+//! A client's request whose header has been read.
+
+use bytes::Bytes;
+use strait_wire::api_key::ApiKey;
+use strait_wire::codec::{
+    DecodeError, Decoder, EncodeError, Encoder, Message, Request, RequestHeader, decode_request_header,
+    response_frame,
+};
+
+use crate::apis::{Need, api};
+
+/// Why a connection cannot continue.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Violation {
+    #[error("failed to decode a frame: {0}")]
+    Decode(#[from] DecodeError),
+    #[error("failed to encode a frame: {0}")]
+    Encode(#[from] EncodeError),
+    #[error("the gateway does not offer version {version} of {key}")]
+    NotOffered { key: ApiKey, version: i16 },
+    #[error("the client sent {0} before it had logged in")]
+    NotLoggedIn(ApiKey),
+    #[error("the broker sent a response with correlation id {found}, but {expected} was next")]
+    Correlation { expected: i32, found: i32 },
+    #[error("the client has a producer id of a later term than this instance knows")]
+    LaterTerm,
+    #[error("the cluster issued the producer id {0}, but the gateway can translate only ids below 2^40")]
+    ProducerIdTooLarge(i64),
+}
+
+/// A frame of a client, without its length.
+#[derive(Clone, Debug)]
+pub struct Incoming {
+    pub(crate) frame: Bytes,
+    pub(crate) header: RequestHeader,
+    /// Where the body begins.
+    body_at: usize,
+    pub(crate) need: Need,
+}
+
+impl Incoming {
+    pub(crate) fn parse(frame: Bytes) -> Result<Self, Violation> {
+        let mut input = Decoder::new(frame.clone());
+        let is_flexible = |key, version| {
+            api(ApiKey(key)).is_some_and(|api| (api.flexible_from..=api.max).contains(&version))
+        };
+        let header = decode_request_header(&mut input, is_flexible)?;
+        let (key, version) = (ApiKey(header.api_key), header.api_version);
+        // A client finds out with ApiVersions which versions of it there are.
+        let api =
+            api(key).filter(|api| (api.min..=api.max).contains(&version) || key == ApiKey::API_VERSIONS);
+        let need = api.ok_or(Violation::NotOffered { key, version })?.need;
+        Ok(Self { body_at: frame.len() - input.remaining(), frame, header, need })
+    }
+
+    /// A token of SASL after version 0 of SaslHandshake, which has no header.
+    pub(crate) fn token(frame: Bytes) -> Self {
+        let header = RequestHeader {
+            api_key: ApiKey::SASL_AUTHENTICATE.0,
+            api_version: -1,
+            correlation_id: -1,
+            client_id: None,
+        };
+        Self { frame, header, body_at: 0, need: Need::Nothing }
+    }
+
+    pub fn key(&self) -> ApiKey {
+        ApiKey(self.header.api_key)
+    }
+
+    pub fn need(&self) -> Need {
+        self.need
+    }
+
+    pub fn client_id(&self) -> &str {
+        self.header.client_id.as_deref().unwrap_or_default()
+    }
+
+    pub(crate) fn version(&self) -> i16 {
+        self.header.api_version
+    }
+
+    pub(crate) fn body<R: Request>(&self) -> Result<R, Violation> {
+        Ok(R::decode(self.version(), &mut Decoder::new(self.frame.slice(self.body_at..)))?)
+    }
+
+    /// The frame with the same header and another body. Record data is not copied.
+    pub(crate) fn with_body(&self, body: &impl Message) -> Result<Vec<Bytes>, Violation> {
+        let mut out = Encoder::new();
+        out.slice(&self.frame.slice(..self.body_at));
+        body.encode(self.version(), &mut out)?;
+        Ok(framed(out.finish()))
+    }
+
+    /// A response that the gateway gives itself.
+    pub(crate) fn answer<R: Request>(&self, response: &R::Response) -> Result<Vec<Bytes>, Violation> {
+        Ok(response_frame::<R>(response, self.version(), self.header.correlation_id)?)
+    }
+}
+
+/// Puts the length before the segments of a frame.
+pub(crate) fn framed(mut segments: Vec<Bytes>) -> Vec<Bytes> {
+    segments.retain(|segment| !segment.is_empty());
+    let length = i32::try_from(segments.iter().map(Bytes::len).sum::<usize>()).unwrap_or(i32::MAX);
+    segments.insert(0, Bytes::copy_from_slice(&length.to_be_bytes()));
+    segments
+}

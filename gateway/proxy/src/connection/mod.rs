@@ -1,0 +1,214 @@
+//! One client's connection, and its own connection to a broker. The two are never shared, so no client can act with another's login.
+//!
+//! Requests and responses are forwarded by two loops of one task, so that neither side can block the other. The requests' loop tells the
+//! other one what each request is owed.
+
+// Connects to a broker, however long the cluster takes.
+mod greeting;
+// Frames that wait to be written together.
+mod outbox;
+// From the client to the broker.
+mod requests;
+// From the broker to the client.
+mod responses;
+
+use std::fmt::Display;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use strait_gateway_core::{Session, Violation};
+use strait_server::{Frames, ReadHalf, WriteHalf, plain_halves, tls_halves};
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, info};
+
+use crate::instance::{CurrentRoute, Instance};
+use crate::metrics::Reason;
+use crate::tls::{CertifiedClient, Tls};
+use greeting::Greeted;
+use outbox::Outbox;
+use requests::Requests;
+use responses::Responses;
+
+/// For a TLS handshake, and for each step of a login.
+const LOGIN_LIMIT: Duration = Duration::from_secs(30);
+/// For a connection without a request, and for a peer that reads nothing. It is Kafka's default for `connections.max.idle.ms`.
+const IDLE_LIMIT: Duration = Duration::from_secs(600);
+/// The largest frame before a login. An OAuth token with many claims has about a tenth of this.
+const LOGIN_BYTES: usize = 128 << 10;
+/// The most requests of one connection that wait for their responses.
+const MOST_IN_FLIGHT: usize = 128;
+/// How long a connection has for its last responses after a switch, and then for closing.
+const CLOSING_LIMIT: Duration = Duration::from_secs(1);
+
+/// Why a connection has ended, unless its client has closed it.
+#[derive(Debug)]
+pub(crate) struct Closed(Option<(Reason, String)>);
+
+/// A connection that a listener has accepted.
+pub(crate) struct Accepted<'a> {
+    pub(crate) instance: &'a Instance,
+    pub(crate) peer: SocketAddr,
+    /// The broker that the port stands for.
+    pub(crate) broker: Option<i32>,
+    /// Spreads bootstrap connections over the brokers.
+    pub(crate) turn: usize,
+}
+
+/// The client's side of a connection.
+struct Client {
+    frames: Frames<ReadHalf>,
+    outbox: Outbox<WriteHalf>,
+    certified: Option<CertifiedClient>,
+}
+
+/// What both loops share.
+struct Link<'a> {
+    instance: &'a Instance,
+    route: CurrentRoute,
+    session: Mutex<Session>,
+}
+
+impl Closed {
+    const BY_CLIENT: Self = Self(None);
+
+    pub(crate) fn new(reason: Reason, detail: impl Display) -> Self {
+        Self(Some((reason, detail.to_string())))
+    }
+
+    /// `reason` is that of bytes which make no sense.
+    pub(crate) fn of_client(error: &io::Error, reason: Reason) -> Self {
+        match error.kind() {
+            io::ErrorKind::InvalidData => Self::new(reason, error),
+            io::ErrorKind::OutOfMemory => Self::new(Reason::Memory, error),
+            io::ErrorKind::TimedOut => Self::new(Reason::Idle, error),
+            _ => Self::BY_CLIENT,
+        }
+    }
+
+    fn of_broker(error: &io::Error) -> Self {
+        Self::new(
+            if error.kind() == io::ErrorKind::OutOfMemory { Reason::Memory } else { Reason::Broker },
+            error,
+        )
+    }
+
+    fn by_switch() -> Self {
+        Self::new(Reason::Switch, "the gateway has changed clusters")
+    }
+}
+
+impl From<Violation> for Closed {
+    fn from(violation: Violation) -> Self {
+        Self::new(
+            if matches!(violation, Violation::NotLoggedIn(_)) { Reason::Login } else { Reason::Protocol },
+            violation,
+        )
+    }
+}
+
+impl Link<'_> {
+    /// Completes when the term of this connection has ended.
+    async fn switched(&self) {
+        self.instance.traffic.route_after(Some(self.route.0.term())).await;
+    }
+}
+
+impl Accepted<'_> {
+    /// Serves the client until either side closes, the gateway changes clusters, or `drain` completes.
+    pub(crate) async fn serve(
+        mut self,
+        stream: TcpStream,
+        tls: Option<&Tls>,
+        drain: impl Future<Output = ()>,
+    ) {
+        let (_counted, mut drain) = (self.instance.counters.count_connection(), pin!(drain));
+        let opened = tokio::select! {
+            // Boxed, because a connection keeps the memory of its largest step for all its life.
+            opened = timeout(LOGIN_LIMIT, Box::pin(self.open(stream, tls))) => opened,
+            () = drain.as_mut() => return,
+        };
+        match opened.unwrap_or_else(|_| Err(Closed::new(Reason::Tls, "the handshake timed out"))) {
+            Ok(mut client) => {
+                self.report(self.relay(&mut client, drain).await);
+                // Closing with unread requests would reset the connection, and the client could lose its last responses.
+                let closed = async {
+                    drop(client.outbox.writer().shutdown().await);
+                    while let Ok(Some(_)) = client.frames.next().await {}
+                };
+                drop(timeout(CLOSING_LIMIT, Box::pin(closed)).await);
+            }
+            Err(closed) => self.report(closed),
+        }
+    }
+
+    fn report(&self, Closed(closed): Closed) {
+        let Some((reason, detail)) = closed else { return };
+        self.instance.counters.on_closed(reason);
+        match reason {
+            Reason::Switch | Reason::Idle => {
+                debug!(peer = %self.peer, broker = self.broker, detail, "closed a client connection")
+            }
+            _ => info!(peer = %self.peer, broker = self.broker, detail, "closed a client connection"),
+        }
+    }
+
+    async fn open(&mut self, stream: TcpStream, tls: Option<&Tls>) -> Result<Client, Closed> {
+        stream.set_nodelay(true).map_err(|_| Closed::BY_CLIENT)?;
+        let ((reader, writer), certified) = match tls {
+            None => (plain_halves(stream), None),
+            Some(tls) => {
+                let (stream, certified) = tls.accept(stream).await?;
+                let named = stream
+                    .get_ref()
+                    .1
+                    .server_name()
+                    .and_then(|name| self.instance.addresses.broker_named(name));
+                self.broker = self.broker.or(named);
+                (tls_halves(stream), certified)
+            }
+        };
+        let memory = &self.instance.memory;
+        let frames = Frames::new(reader, memory.max_request_bytes, Arc::clone(&memory.logins));
+        Ok(Client { frames, outbox: Outbox::new(writer), certified })
+    }
+
+    async fn relay(&self, client: &mut Client, mut drain: Pin<&mut impl Future<Output = ()>>) -> Closed {
+        let greeted = tokio::select! {
+            greeted = greeting::greet(self, client) => greeted,
+            () = drain.as_mut() => return Closed::BY_CLIENT,
+        };
+        let Greeted { link, broker: (from_broker, to_broker), is_stand_in, first } = match greeted {
+            Ok(greeted) => greeted,
+            Err(closed) => return closed,
+        };
+        // A client that takes this connection for one to its broker would get NOT_LEADER_OR_FOLLOWER for ever.
+        let stop = pin!(async {
+            tokio::select! {
+                () = drain => {}
+                () = self.instance.brokers_of(&link.route.0).appeared(self.broker.unwrap_or(-1)), if is_stand_in => {}
+            }
+        });
+        let (owing, owed) = mpsc::channel(MOST_IN_FLIGHT);
+        let requests = Requests::new(&link, &mut client.frames, Outbox::new(to_broker), owing);
+        let mut responses = pin!(Responses::new(&link, from_broker, &mut client.outbox, owed).run());
+        let both = async {
+            tokio::select! {
+                ended = requests.run(first, stop) => match ended {
+                    Ok(_open_broker) => responses.await,
+                    Err(closed) => closed,
+                },
+                closed = &mut responses => closed,
+            }
+        };
+        tokio::select! {
+            closed = both => closed,
+            () = async { link.switched().await; sleep(CLOSING_LIMIT).await } => Closed::by_switch(),
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! Forwards a broker's responses in their order. The next one is read only when the client has taken the last, so a client that does not
+//! read has one response in memory.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use strait_gateway_core::{Acknowledgement, Expected, Gate, Now, Pass, Session};
+use strait_replicator_flow::clock::unix_ms;
+use strait_server::{Frame, WriteHalf};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+use super::greeting::FromBroker;
+use super::outbox::Outbox;
+use super::{Closed, Link};
+use crate::instance::{InFlight, Instance, lock};
+use crate::metrics::Reason;
+
+/// How often a connection says again what its client uses. The gateway forgets a name after an hour.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
+
+/// What the client gets for one request.
+pub(super) enum Owed {
+    Refusal(Vec<Bytes>),
+    Response(Forwarded),
+}
+
+/// A request that the broker has yet to answer.
+pub(super) struct Forwarded {
+    pub(super) expected: Expected,
+    pub(super) write: Option<(Pass, InFlight)>,
+    /// It is an EndTxn whose response waits for the end of the switch.
+    pub(super) is_held: bool,
+    /// The requests' loop is waiting for this response.
+    pub(super) answered: Option<oneshot::Sender<()>>,
+}
+
+/// The loop from the broker to the client.
+pub(super) struct Responses<'a> {
+    link: &'a Link<'a>,
+    frames: FromBroker,
+    outbox: &'a mut Outbox<WriteHalf>,
+    owed: mpsc::Receiver<Owed>,
+    repeated_at: Instant,
+}
+
+pub(super) fn hand_over_news(instance: &Instance, session: &mut Session) {
+    let news = session.take_news();
+    if !news.is_empty() {
+        let (mut usage, now_ms) = (lock(&instance.usage), unix_ms());
+        news.into_iter().for_each(|noted| usage.note(noted, now_ms));
+    }
+}
+
+impl<'a> Responses<'a> {
+    pub(super) fn new(
+        link: &'a Link<'a>,
+        frames: FromBroker,
+        outbox: &'a mut Outbox<WriteHalf>,
+        owed: mpsc::Receiver<Owed>,
+    ) -> Self {
+        Self { link, frames, outbox, owed, repeated_at: Instant::now() }
+    }
+
+    /// Runs until nothing more is owed, or can be.
+    pub(super) async fn run(mut self) -> Closed {
+        let closed = match self.forward_all().await {
+            Ok(()) if self.link.instance.traffic.gate().term() == self.link.route.0.term() => {
+                Closed::BY_CLIENT
+            }
+            Ok(()) => Closed::by_switch(),
+            Err(closed) => closed,
+        };
+        self.flush().await.err().unwrap_or(closed)
+    }
+
+    /// A client that does not read keeps the responses to its writes from being read, and a switch would wait for them.
+    async fn flush(&mut self) -> Result<(), Closed> {
+        let instance = self.link.instance;
+        let is_in_the_way = || instance.memory.responses.is_short() || !instance.traffic.held_for().is_zero();
+        self.outbox.flush(is_in_the_way).await.map_err(|error| Closed::of_client(&error, Reason::Protocol))
+    }
+
+    async fn forward_all(&mut self) -> Result<(), Closed> {
+        let link = self.link;
+        let mut switched = pin!(link.switched());
+        loop {
+            if self.owed.is_empty() || !self.frames.has_whole() {
+                self.flush().await?;
+            }
+            let owed = tokio::select! {
+                biased;
+                owed = self.owed.recv() => owed,
+                () = self.frames.closed() => return Err(self.broker_gone()),
+            };
+            let forwarded = match owed {
+                None => return Ok(()),
+                Some(Owed::Refusal(segments)) => {
+                    self.outbox.push(segments, None);
+                    self.flush().await?;
+                    continue;
+                }
+                Some(Owed::Response(forwarded)) => forwarded,
+            };
+            let frame = tokio::select! {
+                biased;
+                frame = self.frames.next() => frame.map_err(|error| Closed::of_broker(&error))?,
+                () = switched.as_mut() => return Ok(()),
+            };
+            self.forward(forwarded, frame.ok_or_else(|| self.broker_gone())?).await?;
+        }
+    }
+
+    fn broker_gone(&self) -> Closed {
+        match lock(&self.link.session).is_logged_in() {
+            true => Closed::new(Reason::Broker, "the broker has closed the connection"),
+            false => Closed::new(Reason::Login, "the broker has not accepted the client's login"),
+        }
+    }
+
+    async fn forward(
+        &mut self,
+        Forwarded { expected, write, is_held, answered }: Forwarded,
+        Frame { bytes, memory }: Frame,
+    ) -> Result<(), Closed> {
+        let (instance, term) = (self.link.instance, self.link.route.0.term());
+        instance.counters.on_response(bytes.len());
+        let reply = {
+            let mut session = lock(&self.link.session);
+            if self.repeated_at.elapsed() >= REPEAT_INTERVAL {
+                session.repeat_news();
+                self.repeated_at = Instant::now();
+            }
+            let reply = session.on_response(expected, bytes)?;
+            hand_over_news(instance, &mut session);
+            reply
+        };
+        if let Some((pass, in_flight)) = write {
+            let decide = move |gate: &Gate, now| {
+                Some(gate.acknowledgement(pass, now)).filter(|verdict| *verdict != Acknowledgement::Later)
+            };
+            // The write counts until its verdict, because the switch could otherwise end in between.
+            let verdict = decide(&instance.traffic.gate(), instance.traffic.now());
+            drop(in_flight);
+            let verdict = match verdict {
+                Some(verdict) => verdict,
+                None => Box::pin(self.wait_at_gate(decide)).await?,
+            };
+            if verdict == Acknowledgement::Never {
+                return Err(Closed::by_switch());
+            }
+        }
+        if is_held {
+            Box::pin(self.wait_at_gate(|gate, _| gate.lets_transactions_begin(term).then_some(()))).await?;
+        }
+        self.outbox.push(reply.segments, memory);
+        if reply.is_last {
+            return Err(Closed::new(
+                Reason::Switch,
+                "the broker has refused a producer's first batch since the switch",
+            ));
+        }
+        if let Some(answered) = answered {
+            // The other loop may have stopped.
+            let _ = answered.send(());
+        }
+        Ok(())
+    }
+
+    async fn wait_at_gate<T>(&mut self, decide: impl FnMut(&Gate, Now) -> Option<T>) -> Result<T, Closed> {
+        self.flush().await?;
+        let _held = self.link.instance.counters.count_held();
+        Ok(self.link.instance.traffic.at_gate(decide).await)
+    }
+}

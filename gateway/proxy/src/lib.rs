@@ -1,0 +1,26 @@
+//! The gateway: a Kafka proxy for one flow's pair of clusters, which takes its clients along when they move.
+//!
+//! This crate has the sockets and the clocks. The rules are in `strait-gateway-core`. Both are internal, and may change in any version.
+
+// The brokers of both clusters.
+mod brokers;
+// One client.
+mod connection;
+// Reads and writes the state topic of one cluster.
+mod follower;
+// What all connections and both followers share.
+mod instance;
+// Certificates with the subjects of clients.
+mod issuer;
+// Accepts connections.
+mod listener;
+// What the instance counts, and how Prometheus sees it.
+mod metrics;
+// Starts and stops everything.
+mod process;
+// TLS towards clients.
+mod tls;
+// What this instance's clients have used.
+mod usage;
+
+pub use process::{GatewayError, GatewayOptions, serve};

@@ -1,0 +1,89 @@
+//! What this instance's clients have used, and the record in which it tells the daemons.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use strait_client::Metadata;
+use strait_failover::gateways::{Offer, Usage, Used};
+use strait_gateway_core::Noted;
+use strait_wire::ids::Uuid;
+
+/// How often the record is rebuilt although nothing new was used, so that old names leave it.
+const EXPIRY_INTERVAL_MS: i64 = 600_000;
+/// A client can name any id in a Produce with `acks=0`.
+const MOST_UNNAMED: usize = 100_000;
+
+#[derive(Default)]
+pub(crate) struct UsageLog {
+    usage: Usage,
+    /// The record with its name, until the usage changes.
+    record: Option<Arc<(String, String)>>,
+    expired_at_ms: i64,
+    /// The topics of the active cluster, as of the last listing.
+    names: BTreeMap<Uuid, String>,
+    /// Topics that clients have used, and that the last listing did not have.
+    unnamed: BTreeSet<Uuid>,
+    /// What both clusters support.
+    offer: Option<Arc<Offer>>,
+}
+
+impl UsageLog {
+    pub(crate) fn note(&mut self, noted: Noted, now_ms: i64) {
+        let used = match noted {
+            Noted::Name(used) => used,
+            Noted::TopicId(id) => match self.names.get(&id) {
+                Some(name) => Used::Topic(name.clone()),
+                None => return self.unnamed.extend((self.unnamed.len() < MOST_UNNAMED).then_some(id)),
+            },
+        };
+        if self.usage.note(used, now_ms) {
+            self.record = None;
+        }
+    }
+
+    /// The topic ids whose names are not known. An empty set needs no listing.
+    pub(crate) fn unnamed(&self) -> BTreeSet<Uuid> {
+        self.unnamed.clone()
+    }
+
+    /// Takes a listing of all topics that began after the ids `asked` were used. An id that it lacks names no topic any more.
+    pub(crate) fn name_topics(&mut self, asked: &BTreeSet<Uuid>, metadata: &Metadata, now_ms: i64) {
+        self.names = metadata.topics.values().map(|topic| (topic.id, topic.name.clone())).collect();
+        for id in asked {
+            self.unnamed.remove(id);
+            if self.names.contains_key(id) {
+                self.note(Noted::TopicId(*id), now_ms);
+            }
+        }
+    }
+
+    /// Takes over what other instances have noted.
+    pub(crate) fn merge(&mut self, others: Usage, now_ms: i64) {
+        self.usage.merge(others, now_ms);
+        self.on_offers_changed();
+    }
+
+    pub(crate) fn set_offer(&mut self, alias: &str, offer: Offer) {
+        if self.usage.offers.insert(alias.to_owned(), offer.clone()) != Some(offer) {
+            self.on_offers_changed();
+        }
+    }
+
+    fn on_offers_changed(&mut self) {
+        self.offer =
+            self.usage.offers.values().cloned().reduce(|one, other| one.shared_with(&other)).map(Arc::new);
+        self.record = None;
+    }
+
+    pub(crate) fn offer(&self) -> Option<Arc<Offer>> {
+        self.offer.clone()
+    }
+
+    pub(crate) fn record(&mut self, instance: &str, now_ms: i64) -> Arc<(String, String)> {
+        if now_ms.abs_diff(self.expired_at_ms) >= EXPIRY_INTERVAL_MS.unsigned_abs() {
+            self.usage.expire(now_ms);
+            (self.record, self.expired_at_ms) = (None, now_ms);
+        }
+        Arc::clone(self.record.get_or_insert_with(|| Arc::new(self.usage.record(instance))))
+    }
+}
