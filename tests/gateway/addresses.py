@@ -64,7 +64,10 @@ def ask_everything(stage: Stage, ports: dict[int, int]) -> list[tuple[str, int, 
     answers = []
     for api, connection, request in questions(stage, ports):
         for version in connection.offered_versions(api):
-            response = connection.call(api, version, request)
+            try:
+                response = connection.call(api, version, request)
+            except OSError as error:
+                raise Failure(f"{api} v{version} to the port {connection.port} got no response: {error}") from error
             if api == "Produce":
                 require(produce_error(response) == NOT_LEADER, f"Produce v{version} to a follower got {response}")
             if api == "Fetch":

@@ -64,6 +64,7 @@ class Audit:
     """The findings from `since` until now, by kind. Each check chooses the kinds that fail it.
 
     error, fatal, aborted, notice, rebalance   what the journals call so; a rebalance is one of a classic group
+    idle             a role has not gone on
     unanswered       a record was neither acknowledged nor refused
     lost, doubled    a confirmed record is missing in the active cluster's log; a record is there twice
     misplaced        a record was acknowledged or read with an offset at which that log does not have it
@@ -75,10 +76,8 @@ class Audit:
         # The copy of the list keeps the journals within reach after the applications are killed.
         self.workload, self.active, self.since = Workload(list(workload)), active, since
         self.found: dict[str, list[str]] = defaultdict(list)
-        try:
-            workload.await_progress()
-        except Failure as failure:
-            self.found["idle"] += failure.args
+        workload.note_progress()
+        self.found["idle"] = [finding for each in workload for finding in each.stuck.values()]
         self.end = time.time()
         self.confirmed = {each: confirmed(each, since, self.end) for each in workload}
         self.await_readers()

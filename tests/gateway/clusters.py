@@ -149,7 +149,10 @@ class Cluster:
 
     def start(self) -> None:
         at_once(self.start_broker, self.brokers)
-        until(f"the brokers of {self.name}", lambda: len(self.call("Metadata", 12, {"Topics": []})["Brokers"]) == 2)
+        until(f"the brokers of {self.name}", lambda: self.listed_brokers() >= set(self.brokers))
+
+    def listed_brokers(self) -> set[int]:
+        return {broker["NodeId"] for broker in self.call("Metadata", 12, {"Topics": []})["Brokers"]}
 
     def kill(self) -> None:
         at_once(partial(self.peer, "kill"), self.brokers)

@@ -109,7 +109,7 @@ def series(suite: Suite) -> Series | Failure:
         for number in range(suite.switches):
             holds.append(hold_seconds(stage.switch()))
             zombies += early.problems() if number == 0 else []
-            suite.workload.await_progress()
+            suite.workload.note_progress()
         zombies += late.problems()
         audit = suite.audit(since)
         audit.compare_standby(stage.other(audit.active))

@@ -120,7 +120,7 @@ class Connection:
     def __init__(self, port: int, tls: ssl.SSLContext | None = None, user: str | None = None) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=30)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.sent, self.last_response = 0, b""
+        self.port, self.sent, self.last_response = port, 0, b""
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         if user:

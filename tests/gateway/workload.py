@@ -38,6 +38,8 @@ class Application:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=log, cwd=stage.folder)
         self.journal, self.unfinished_line = journal.open(), ""
         self.history: list[Event] = []
+        # The roles for which nobody waits any more, each with the finding that says so.
+        self.stuck: dict[str, str] = {}
 
     def events(self, *kinds: str, since: float = 0) -> list[Event]:
         *lines, self.unfinished_line = (self.unfinished_line + self.journal.read()).split("\n")
@@ -53,7 +55,7 @@ class Application:
 
     def idle_roles(self, since: float) -> set[str]:
         """The roles that live and have done nothing since then. A consumer is not idle if its producers are dead."""
-        dead = self.dead_roles()
+        dead = self.dead_roles() | set(self.stuck)
         expected = {"idempotent", "transactional"} if dead & {"idempotent", "transactional"} else set(self.roles)
         return expected - dead - {event.role for event in self.events(*PROGRESS, since=since)}
 
@@ -84,6 +86,16 @@ class Workload:
             return True
 
         until("all applications to go on", all_work, seconds)
+
+    def note_progress(self) -> None:
+        """Waits likewise, but leaves the roles that do not go on to the audit, so that a check can finish."""
+        since = time.time()
+        try:
+            self.await_progress()
+        except Failure:
+            for each in self:
+                for role in each.idle_roles(since):
+                    each.stuck[role] = f"{clock(since)} {each.name} {role} has done nothing in the next minute"
 
     def await_stable(self) -> None:
         """Waits until all roles work, and no group has rebalanced for longer than a heartbeat interval."""
