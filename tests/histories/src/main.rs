@@ -185,6 +185,8 @@ fn load(seed_or_file: &str) -> Result<History> {
         serde_json::from_str(&text).with_context(|| format!("{seed_or_file} is not a history"))?;
     let Setup { daemons, flows, .. } = &history.setup;
     ensure!((1..=3).contains(daemons), "{seed_or_file} has daemons = {daemons}; 1 to 3 are allowed");
+    let instances = history.setup.gateways.map_or(1, |gateways| gateways.instances);
+    ensure!((1..=3).contains(&instances), "{seed_or_file} has instances = {instances}; 1 to 3 are allowed");
     ensure!(
         history.setup.sites().contains(&Site::East),
         "{seed_or_file} has {} flows, and none of them uses east",
@@ -275,6 +277,7 @@ fn replay(history: &History, strait: PathBuf, port: u16, shows_logs: bool) -> Re
     if let Some(step) = history.prelude.iter().chain(&history.steps).find(|step| !step.can_be_real()) {
         bail!("only the simulation can play this step: {step}");
     }
+    ensure!(history.setup.gateways.is_none(), "only the simulation can play a history with gateways");
     ensure!(strait.is_file(), "--strait {} is not a file; name the executable `strait`", strait.display());
     let in_simulation = run::simulate_apart(history)?;
     print!("{}", history.setup);

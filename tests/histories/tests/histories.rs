@@ -31,6 +31,11 @@ fn histories_with_workers_at_two_sites_have_no_failure() {
 }
 
 #[test]
+fn histories_with_gateways_have_no_failure() {
+    run(&["search", "--first", "10000000", "--count", "4"]);
+}
+
+#[test]
 fn a_history_repeats_exactly() {
     run(&["search", "--count", "3", "--twice", "--jobs", "1"]);
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::Deserialize;
 
-use crate::history::{Operation, Pair, Site};
+use crate::history::{MoveStep, Operation, Pair, Site};
 
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct FlowStatus {
@@ -130,6 +130,24 @@ pub(crate) struct ReportedOperation {
 }
 
 impl ReportedOperation {
+    pub(crate) fn has_ended(&self) -> bool {
+        ["done", "aborted"].contains(&self.state.as_str())
+    }
+
+    /// When the clients of a gateway changed clusters. If all instances have stopped, an operation has no steps for them.
+    pub(crate) fn time_of_switch(&self) -> Option<(SystemTime, Option<SystemTime>)> {
+        self.time_of(MoveStep::SwitchGateways)
+            .or(self.time_of(MoveStep::OpenTarget).filter(|_| self.state == "done"))
+    }
+
+    /// When a step began, and when it ended.
+    pub(crate) fn time_of(&self, step: MoveStep) -> Option<(SystemTime, Option<SystemTime>)> {
+        let found = self.steps.iter().find(|one| step.is_named(&one.step))?;
+        let time = |ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
+        // A report rounds its times down.
+        Some((time(found.started_at_ms), found.ended_at_ms.map(|ms| time(ms + 1))))
+    }
+
     /// When a planned move began its last look at the groups of the side that clients have left.
     pub(crate) fn last_look_at_groups(&self) -> Option<SystemTime> {
         let last = self.steps.iter().find(|one| ["compare", "compare_back"].contains(&one.step.as_str()))?;

@@ -81,6 +81,28 @@ pub(crate) enum Symptom {
     VerificationFalseAlarm,
     /// A verification between healthy clusters did not come to its end.
     VerificationUnfinished,
+    /// The active cluster lacks a record that a gateway has acknowledged, and that is not in the tail of a failover.
+    AcknowledgedRecordLost,
+    /// A gateway acknowledged a write that reached the old cluster after a switch. Only split sites excuse that, in a failover.
+    OldClusterAcknowledged,
+    /// A partition has the records of a gateway's producer in another order than they were sent in.
+    ProducerReordered,
+    /// A partition has a record of a gateway's producer twice, and no fault has kept the first response from it across a switch.
+    ProducerDoubled,
+    /// A gateway's consumer never got a record that the active cluster has.
+    ConsumerSkipped,
+    PartialTransaction,
+    AbortedRecordVisible,
+    /// Without a fault, a gateway's client got an error, had to abort a transaction, rebalanced, or read a record twice.
+    ClientsDisturbed,
+    /// A transactional producer got a fatal error, although no other has its id and its transaction had not timed out.
+    ProducerFenced,
+    /// Without a fault, or after all have ended, a client cannot write or read through the gateway.
+    GatewayNotServing,
+    /// After all faults have ended, an instance does not name the cluster that the daemons name.
+    WrongActiveCluster,
+    /// A topic that a gateway's clients use was moved without the others.
+    ClientsSplit,
     RequestStorm,
     /// A process panicked, exited unexpectedly, or computed without end.
     Crash,
@@ -92,7 +114,17 @@ impl Symptom {
     /// Whether anything that the checker would find afterwards is a mere consequence.
     pub(crate) fn ends_history(self) -> bool {
         use Symptom::*;
-        matches!(self, EndlessRepeats | RequestStorm | TwoSidesActive | AdviceUndoesMove | Crash | Unplayable)
+        matches!(
+            self,
+            EndlessRepeats
+                | RequestStorm
+                | TwoSidesActive
+                | AdviceUndoesMove
+                | GatewayNotServing
+                | ClientsSplit
+                | Crash
+                | Unplayable
+        )
     }
 }
 
@@ -126,6 +158,7 @@ pub(crate) enum Circumstance {
     SeveralDaemons,
     MissingCalls,
     OpenByDefault,
+    Gateways,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

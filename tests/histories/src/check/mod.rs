@@ -4,6 +4,7 @@ mod answers;
 mod deletions;
 mod facts;
 mod failure;
+mod gateways;
 mod groups;
 mod health;
 mod known;
@@ -21,8 +22,11 @@ mod tests;
 pub(crate) use answers::{
     ActiveSide, FlowStatus, Loss, PartitionStatus, Protection, Readiness, Report, Verification,
 };
-pub(crate) use facts::{Entry, Facts, Fate, Log, LogId, Named, RecordId, Written};
+pub(crate) use facts::{
+    Arrival, Ending, Entry, Facts, Fate, Log, LogId, Named, Outage, RecordId, Sent, Transaction, Written,
+};
 pub(crate) use failure::{Circumstance, Failure, Symptom};
+pub(crate) use gateways::{check_gateways, note_explained, split_clients, unread, unserved};
 pub(crate) use groups::check_start_of_read;
 pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_verification, is_second_path};
 pub(crate) use known::KnownFailures;

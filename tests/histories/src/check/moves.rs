@@ -167,8 +167,12 @@ impl BeforeMove {
         let in_range =
             entries.iter().filter(|entry| (loss.first_offset..=loss.last_offset).contains(&entry.offset));
         let counted = in_range
-            .filter_map(|entry| entry.record)
-            .filter(|id| facts.records[*id].log.site != self.asked.flow.target)
+            .filter_map(|entry| Some((entry.record?, entry.offset)))
+            // A gateway's producer sends an unacknowledged record again, to the target.
+            .filter(|&(id, offset)| {
+                facts.records[id].log.site != self.asked.flow.target
+                    || facts.gateways.has_arrived(id, log.site, offset)
+            })
             .count();
         let reported = loss.records.filter(|reported| *reported != counted)?;
         let detail = format!(

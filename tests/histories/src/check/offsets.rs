@@ -72,7 +72,10 @@ fn reused(facts: &Facts) -> Option<Failure> {
             .any(|gap| gap.contains(SHORT_JUMP) && (gap.contains(&name) || gap.ends_with(" more")))
     };
     let mut highest = BTreeMap::new();
-    for (id, record) in facts.records.iter().enumerate() {
+    // A gateway can hold a record back while a later one passes through another instance.
+    let mut records = Vec::from_iter(facts.records.iter().enumerate());
+    records.sort_by_key(|(_, record)| record.at);
+    for (id, record) in records {
         if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
             continue;
         }

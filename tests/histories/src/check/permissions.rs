@@ -11,6 +11,7 @@ use crate::history::{Authorizer, Site, User};
 /// Kafka's codes in ACLs.
 pub(crate) mod acl {
     pub(crate) const TOPIC: i8 = 2;
+    pub(crate) const GROUP: i8 = 3;
     pub(crate) const TRANSACTIONAL_ID: i8 = 5;
     pub(crate) const LITERAL: i8 = 3;
     pub(crate) const PREFIXED: i8 = 4;

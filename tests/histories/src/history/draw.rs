@@ -90,6 +90,9 @@ impl History {
     }
 
     pub(crate) fn draw(seed: u64) -> Self {
+        if seed >= gateways::FIRST_SEED {
+            return gateways::draw(seed);
+        }
         if TAKE_OVER_SEEDS.contains(&seed) {
             return Self { seed, ..Self::draw(seed - TAKE_OVER_SEEDS.start).with_take_over() };
         }
@@ -126,7 +129,7 @@ impl History {
     }
 }
 
-fn weighted<T: Copy>(random: &mut Rng, choices: &[(u32, T)]) -> T {
+pub(super) fn weighted<T: Copy>(random: &mut Rng, choices: &[(u32, T)]) -> T {
     let mut point = random.u32(..choices.iter().map(|(weight, _)| weight).sum::<u32>());
     for &(weight, choice) in choices {
         match point.checked_sub(weight) {
@@ -193,6 +196,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
         daemons: weighted(random, &[(15, 1), (4, 2), (1, 3)]),
         are_workers: random.u8(..3) == 0,
         worker_sites: Vec::new(),
+        gateways: None,
         authorizer,
         has_acl_for_all: random.u8(..5) == 0,
         has_prefixed_acl: authorizer == Authorizer::Standard && random.clone().u8(..).is_multiple_of(3),

@@ -1,6 +1,7 @@
 //! A history: a setup and the steps that follow it. It is plain data, which can be stored, shrunk and played in any world.
 
 mod draw;
+mod gateways;
 mod runbooks;
 mod setup;
 mod shrink;
@@ -9,6 +10,7 @@ mod story;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use gateways::{GATEWAY_FLOW, GATEWAY_TOPICS, GatewayStep, Gateways, MoveStep, Role};
 pub(crate) use setup::{
     Authorizer, Calls, CatchUp, Delivery, FORMER_GROUP, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User,
 };
@@ -32,7 +34,13 @@ pub(crate) struct History {
 impl History {
     /// The same history, in which clients stay where they are.
     pub(crate) fn without_moves(mut self) -> Self {
-        self.steps.retain(|step| !matches!(step, Step::Operator(Command::Move(_))));
+        self.steps.retain(|step| {
+            !matches!(
+                step,
+                Step::Operator(Command::Move(_))
+                    | Step::Gateway(GatewayStep::Move { .. } | GatewayStep::MoveTopic(_))
+            )
+        });
         self
     }
 }

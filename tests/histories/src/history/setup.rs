@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use strait_test_registry::Dialect;
 use strum::{Display, EnumString, VariantArray};
 
+use super::Gateways;
+
 /// Long enough for the checker to see a copy before it is deleted.
 const DELETION_DELAY_MS: u64 = 20_000;
 
@@ -166,7 +168,6 @@ impl Flow {
         self.delivery == Delivery::AtLeastOnce && self.naming != Naming::Identity
     }
 
-    #[cfg(test)]
     pub(crate) fn with_defaults(pair: Pair) -> Self {
         let (naming, offsets, delivery) = Default::default();
         Self {
@@ -268,6 +269,8 @@ pub(crate) struct Setup {
     /// The `site` of each worker, by its number. Empty if they have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) worker_sites: Vec<Site>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gateways: Option<Gateways>,
     pub(crate) authorizer: Authorizer,
     /// Whether `app` has an ACL for all operations, instead of one each for reading and writing.
     pub(crate) has_acl_for_all: bool,
@@ -300,6 +303,10 @@ pub(crate) enum CatchUp {
 }
 
 impl Setup {
+    pub(crate) fn gateway_instances(&self) -> usize {
+        self.gateways.map_or(0, |gateways| gateways.instances)
+    }
+
     pub(crate) fn sites(&self) -> BTreeSet<Site> {
         self.flows.iter().flat_map(|flow| [flow.pair.source, flow.pair.target]).collect()
     }

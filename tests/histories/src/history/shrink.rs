@@ -10,7 +10,9 @@ pub(crate) fn shrink(mut history: History, mut fails: impl FnMut(&History) -> bo
         for simplify in SIMPLIFICATIONS {
             let mut simpler = history.clone();
             simplify(&mut simpler);
-            if simpler != history && fails(&simpler) {
+            // A gateway needs equal names and offsets.
+            let is_valid = history.setup.gateways.is_none() || simpler.setup.flows == history.setup.flows;
+            if is_valid && simpler != history && fails(&simpler) {
                 history = simpler;
             }
         }
@@ -52,6 +54,13 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| {
         (history.setup.daemons, history.setup.are_workers, history.setup.worker_sites) =
             (1, false, Vec::new())
+    },
+    |history| history.setup.gateways.iter_mut().for_each(|gateways| gateways.instances = 1),
+    |history| history.setup.gateways.iter_mut().for_each(|gateways| gateways.west_broker_id = 1),
+    |history| history.setup.gateways.iter_mut().for_each(|gateways| gateways.members = 1),
+    |history| history.setup.gateways.iter_mut().for_each(|gateways| gateways.idempotent_producers = 1),
+    |history| {
+        history.setup.gateways.iter_mut().for_each(|gateways| gateways.has_consumer_without_group = false)
     },
     |history| history.setup.authorizer = Authorizer::None,
     |history| history.setup.has_acl_for_all = false,

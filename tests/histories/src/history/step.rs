@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use strum::{Display, EnumString, VariantArray};
 
+use super::GatewayStep;
 use super::setup::{Delivery, Naming, Pair, Site, Topic, User};
 
 /// Meant for the topic `payments`.
@@ -16,7 +17,11 @@ pub(crate) enum Step {
     Operator(Command),
     Application(Action),
     Fault(Fault),
-    Wait { seconds: u64 },
+    /// Has an effect only in a history with gateways.
+    Gateway(GatewayStep),
+    Wait {
+        seconds: u64,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -227,6 +232,7 @@ pub(crate) enum Records {
 pub(crate) enum Process {
     Broker(Site),
     Daemon(usize),
+    Gateway(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

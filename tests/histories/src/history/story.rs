@@ -41,6 +41,9 @@ impl Display for Setup {
         for (daemon, site) in self.worker_sites.iter().enumerate() {
             writeln!(f, "daemon-{daemon} has site = \"{site}\".")?;
         }
+        if let Some(gateways) = self.gateways {
+            gateways.fmt(f)?;
+        }
         match self.catch_up {
             CatchUp::Never => {}
             CatchUp::AfterStart => writeln!(f, "After the start, the flows get time to catch up.")?,
@@ -83,12 +86,55 @@ impl Display for Setup {
     }
 }
 
+impl Display for Gateways {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let Self { instances, round_trip_ms, west_broker_id, idempotent_producers, members, .. } = self;
+        writeln!(
+            f,
+            "The gateway has {instances} instances, {round_trip_ms} ms from the clusters. West's broker has the id {west_broker_id}."
+        )?;
+        let alone = if self.has_consumer_without_group { ", a consumer without a group" } else { "" };
+        writeln!(
+            f,
+            "Its clients are {idempotent_producers} idempotent producers, the transactional app-ledger{alone} and {members} members of billing."
+        )
+    }
+}
+
+impl Display for GatewayStep {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Move { accepts_loss: false, .. } => {
+                write!(f, "The operator moves the clients to the standby.")
+            }
+            Self::Move { accepts_loss: true, .. } => write!(f, "The operator fails over to the standby."),
+            Self::MoveTopic(topic) => write!(f, "The operator tries to move only {topic}."),
+            Self::AwaitStep(step) => write!(f, "The operation reaches {step}."),
+            Self::AwaitOperation => write!(f, "The operator waits for the operation, if one is running."),
+            Self::Abort => write!(f, "The operator aborts the operation."),
+            Self::OpenTransaction { seconds } => write!(f, "A transaction stays open for {seconds} s."),
+            Self::StopCluster(role, Signal::Terminate) => write!(f, "The {role} cluster is stopped."),
+            Self::StopCluster(role, Signal::Kill) => write!(f, "The {role} cluster is killed."),
+            Self::StopCluster(role, Signal::Freeze) => write!(f, "The {role} cluster is frozen."),
+            Self::StartClusters => write!(f, "The cluster that is down returns."),
+            Self::CutDaemons(role) => write!(f, "The daemons are cut off from the {role} cluster."),
+            Self::MendDaemons => write!(f, "The lines of the daemons are mended."),
+            Self::CutGateway { gateway, from: Some(role) } => {
+                write!(f, "The line from gateway-{gateway} to the {role} cluster is cut.")
+            }
+            Self::CutGateway { gateway, from: None } => write!(f, "The lines of gateway-{gateway} are cut."),
+            Self::MendGateway(gateway) => write!(f, "The lines of gateway-{gateway} are mended."),
+        }
+    }
+}
+
 impl Display for Step {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
             Self::Operator(command) => command.fmt(f),
             Self::Application(action) => action.fmt(f),
             Self::Fault(fault) => fault.fmt(f),
+            Self::Gateway(step) => step.fmt(f),
             Self::Wait { seconds } => write!(f, "{seconds} s pass."),
         }
     }
@@ -230,6 +276,7 @@ impl Display for Process {
         match self {
             Self::Broker(site) => site.fmt(f),
             Self::Daemon(number) => write!(f, "daemon-{number}"),
+            Self::Gateway(number) => write!(f, "gateway-{number}"),
         }
     }
 }

@@ -237,7 +237,15 @@ pub(super) async fn allow_transactions(stage: &Stage, site: Site) -> Result<()> 
             pattern_type: acl::PREFIXED,
             ..allow(User::App, "app-", acl::ALL)
         };
-        admin.create_acls(&[acl]).await?.into_iter().collect::<Result<(), _>>()?;
+        let mut acls = vec![acl];
+        // The consumers of other histories log in as a super user.
+        if stage.facts().setup.gateways.is_some() {
+            acls.push(Acl {
+                resource_type: acl::GROUP,
+                ..allow(User::App, &Group::Billing.to_string(), acl::READ)
+            });
+        }
+        admin.create_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
     }
     Ok(())
 }

@@ -16,7 +16,7 @@ use crate::check::{Facts, Fate, LogId, RecordId, Written};
 use crate::history::{Group, Records, Site, Topic, Write};
 use crate::world::LARGEST_BATCH_BYTES;
 
-const ID_HEADER: &str = "id";
+pub(super) const ID_HEADER: &str = "id";
 /// The age of `Records::Old`.
 pub(super) const OLD: Duration = Duration::from_secs(2 * 86_400);
 /// A flow carries a reset out within this time, and may copy further records before that.

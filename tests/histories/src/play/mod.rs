@@ -5,6 +5,7 @@ mod cleaner;
 mod clients;
 mod faults;
 mod former_replicator;
+mod gateways;
 mod logs;
 mod member;
 mod observer;
@@ -25,6 +26,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use self::applications::Applications;
+use self::gateways::GatewayUsers;
 use self::operator::Operator;
 use self::stage::Stage;
 use crate::check::{Circumstance, Failure, Symptom};
@@ -70,7 +72,11 @@ pub(crate) async fn play(
         Ok(world) => Stage::new(&history.setup, world, telling),
         Err(error) => return Outcome::of_failure(Symptom::Unplayable, format!("{error:#}")),
     };
-    let mut cast = Cast { operator: Operator::new(&history.setup), applications: Applications::default() };
+    let mut cast = Cast {
+        operator: Operator::new(&history.setup),
+        applications: Applications::default(),
+        gateway_users: None,
+    };
     if let Err(error) = cast.perform(&mut stage, history).await
         && !stage.has_ended()
     {
@@ -82,6 +88,7 @@ pub(crate) async fn play(
 struct Cast {
     operator: Operator,
     applications: Applications,
+    gateway_users: Option<GatewayUsers>,
 }
 
 impl Cast {
@@ -97,21 +104,34 @@ impl Cast {
         for number in 0..history.setup.daemons {
             stage.world.run(Process::Daemon(number), Disk::Whole).await?;
         }
+        if let Some(gateways) = history.setup.gateways {
+            self.gateway_users = Some(GatewayUsers::start(stage, gateways).await?);
+        }
         stage.catch_up(CatchUp::AfterStart).await?;
         self.take_steps(stage, &history.steps).await?;
-        settle::settle(stage, &mut self.operator, &mut self.applications).await
+        settle::settle(stage, &mut self.operator, &mut self.applications, self.gateway_users.take()).await
     }
 
     async fn take_steps(&mut self, stage: &mut Stage, steps: &[Step]) -> Result<()> {
         for step in steps {
             stage.tell(step);
+            if let Some(users) = self.gateway_users.as_ref().filter(|_| !matches!(step, Step::Wait { .. })) {
+                users.hurry();
+            }
             match step {
+                Step::Gateway(step) => match &self.gateway_users {
+                    Some(users) => users.take(stage, &mut self.applications, *step).await?,
+                    None => stage.tell_result("(not possible now)"),
+                },
                 Step::Operator(command) => self.operator.run(stage, &mut self.applications, command).await?,
                 Step::Application(action) => self.applications.act(stage, action).await?,
                 Step::Fault(fault) => faults::inject(stage, fault).await?,
                 Step::Wait { seconds } => stage.wait(Duration::from_secs(*seconds)).await?,
             }
             stage.look().await?;
+            if let Some(users) = &mut self.gateway_users {
+                users.catch_up(stage)?;
+            }
             if !matches!(step, Step::Wait { .. }) {
                 stage.catch_up(CatchUp::AfterEachStep).await?;
             }

@@ -73,6 +73,11 @@ impl Observer {
         self.running.as_ref().map(|running| running.asked)
     }
 
+    /// Where the REST API has the report of the running operation.
+    pub(super) fn route_of_report(&self) -> Option<String> {
+        self.running.as_ref().map(|running| format!("flows/{}/reports/{}", running.asked.flow, running.id))
+    }
+
     /// The report of the last operation, once that has ended.
     pub(super) fn last_report(&self) -> Option<&Report> {
         self.last_report.as_ref()
@@ -201,7 +206,11 @@ impl Observer {
         };
         let flow = running.asked.flow;
         let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/{}", running.id), "").await?;
-        let report = report.filter(|report| ["done", "aborted"].contains(&report.operation.state.as_str()));
+        if let Some(time) = report.as_ref().and_then(|report| report.operation.time_of_switch()) {
+            let is_failover = running.asked.operation == Operation::Failover;
+            facts.borrow_mut().gateways.note_switch(running.asked.destination(), is_failover, time);
+        }
+        let report = report.filter(|report| report.operation.has_ended());
         let is_answered = follow_active_side(&rest, facts, running.asked).await?;
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";

@@ -9,6 +9,7 @@ use strait_wire::error_code::ErrorCode;
 
 use super::applications::Applications;
 use super::cleaner::await_cleaner;
+use super::gateways::note_outages;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
 use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Topic, Unsent};
@@ -125,6 +126,7 @@ fn as_answered(asked: Move, answer: &Value) -> Option<Move> {
 /// Starts an operation, and checks its report if nothing else happens meanwhile.
 async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) -> Result<()> {
     let Move { operation, flow, is_drill, waits, names_cluster, .. } = asked;
+    let has_gateways = stage.facts().setup.gateways.is_some();
     let is_alone =
         waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
     let mut before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
@@ -155,6 +157,7 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
                 BeforeMove::new(&facts, asked).without_unseen(&facts, &hidden)
             });
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
+            note_outages(stage);
         }
         Err(problem) => {
             if problem.contains("may begin nevertheless") {
@@ -162,7 +165,11 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
             }
             stage.fail(before.and_then(|before| before.check_refusal(&problem)))?;
             // Otherwise most histories with a fault would never test the way back.
-            if operation == Operation::Failback && !asked.force && problem.contains("is not ready") {
+            if operation == Operation::Failback
+                && !asked.force
+                && !has_gateways
+                && problem.contains("is not ready")
+            {
                 let forced = Move { force: true, ..asked };
                 stage.tell(forced);
                 return Box::pin(operate(stage, applications, forced)).await;
@@ -170,7 +177,10 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
             return Ok(());
         }
     }
-    if !waits {
+    if !waits && has_gateways {
+        // The next step says how far the operation gets.
+        return Ok(());
+    } else if !waits {
         // Long enough for some of the steps, and seldom for all.
         return stage.pause(Duration::from_millis(fastrand::u64(..1_500))).await;
     }

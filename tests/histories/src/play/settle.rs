@@ -8,6 +8,7 @@ use strum::VariantArray;
 
 use super::applications::Applications;
 use super::cleaner::{AWAITS_CLEANER, CLEANING, shorten_lag_of_original};
+use super::gateways::GatewayUsers;
 use super::observer::{evaluate_readiness, read_cluster};
 use super::operations::await_operation;
 use super::operator::Operator;
@@ -29,6 +30,7 @@ pub(super) async fn settle(
     stage: &mut Stage,
     operator: &mut Operator,
     applications: &mut Applications,
+    gateway_users: Option<GatewayUsers>,
 ) -> Result<()> {
     if can_be_held_up(&stage.facts()) {
         write_to_each_topic(stage, applications).await?;
@@ -42,6 +44,9 @@ pub(super) async fn settle(
         stage.world.run(process, Disk::Whole).await?;
     }
     await_operation(stage).await?;
+    if let Some(users) = gateway_users {
+        users.finish(stage).await?;
+    }
     if stage.is_held_by_operator {
         stage.pause(NOTICE).await?;
         stage.look().await?;

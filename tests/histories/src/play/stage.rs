@@ -10,6 +10,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use ureq::http::Method;
 
+use super::gateways::note_outages;
 use super::observer::Observer;
 use super::rest::{Answer, Rest};
 use super::trace::Trace;
@@ -166,6 +167,7 @@ impl Stage {
 
     /// Brings the facts up to date, and checks what must hold at all times.
     pub(super) async fn look(&mut self) -> Result<()> {
+        note_outages(self);
         let crashed = self.world.crashed()?;
         self.fail(
             crashed.map(|process| Failure::new(Symptom::Crash, format!("{process} exited unexpectedly"))),
@@ -173,6 +175,7 @@ impl Stage {
         let now = self.now();
         let mut failures = self.observer.look(&self.world, &self.shared_facts, now).await?;
         self.note_calm();
+        note_outages(self);
         self.facts()
             .spread_moves(self.world.has_living_daemon(), &self.world.admins().keys().copied().collect());
         self.facts().schemas.at = self

@@ -6,7 +6,7 @@ use strait_replicator::config::Configuration;
 use strum::VariantArray;
 
 use super::certificates;
-use crate::history::{Authorizer, Setup, Site};
+use crate::history::{Authorizer, Flow, Process, Setup, Site};
 
 /// `message.max.bytes` of every cluster but east.
 pub(crate) const LARGEST_BATCH_BYTES: usize = 200_000;
@@ -18,7 +18,11 @@ pub(crate) struct Addresses {
 }
 
 impl Addresses {
+    /// Without those of gateways, which only the simulation has.
     pub(crate) const PORTS: u16 = 40;
+    /// Of the balancer and of each instance: the bootstrap port, and one for each of the broker ids 0 to 2.
+    pub(super) const GATEWAY_PORTS: usize = 4;
+    const BALANCER: usize = 100;
 
     fn address(self, offset: usize) -> String {
         format!("127.0.0.1:{}", usize::from(self.first_port) + offset)
@@ -46,9 +50,26 @@ impl Addresses {
         self.address(14 + site as usize)
     }
 
-    /// Where the daemon's line to the cluster begins.
-    pub(super) fn line(self, daemon: usize, site: Site) -> String {
-        self.address(20 + daemon * Site::VARIANTS.len() + site as usize)
+    /// Where the line from a daemon or a gateway to the cluster begins.
+    pub(super) fn line(self, from: Process, site: Site) -> String {
+        let first = match from {
+            Process::Daemon(number) => 20 + number * Site::VARIANTS.len(),
+            Process::Gateway(number) => 150 + number * Site::VARIANTS.len(),
+            Process::Broker(_) => unreachable!("brokers have no lines"),
+        };
+        self.address(first + site as usize)
+    }
+
+    pub(super) fn balancer(self, port: usize) -> String {
+        self.address(Self::BALANCER + port)
+    }
+
+    pub(super) fn gateway(self, number: usize, port: usize) -> String {
+        self.address(110 + 10 * number + port)
+    }
+
+    pub(crate) fn gateway_http(self, number: usize) -> String {
+        self.gateway(number, Self::GATEWAY_PORTS)
     }
 }
 
@@ -66,6 +87,9 @@ pub(super) fn broker_properties(
     ];
     if site != Site::East {
         properties.push(("message.max.bytes", LARGEST_BATCH_BYTES.to_string()));
+    }
+    if let Some(gateways) = setup.gateways.filter(|_| site == Site::West) {
+        properties.push(("node.id", gateways.west_broker_id.to_string()));
     }
     if setup.authorizer == Authorizer::None {
         return properties;
@@ -95,16 +119,11 @@ pub(super) fn broker_properties(
     properties
 }
 
-pub(super) fn daemon_file(
-    setup: &Setup,
-    addresses: Addresses,
-    daemon: usize,
-    flows: &[Value],
-) -> Result<String> {
+fn cluster_tables(setup: &Setup, addresses: Addresses, process: Process) -> Map<String, Value> {
     let cluster = |site: Site| {
         let broker = addresses.broker_for_daemons(setup, site);
         let mut cluster =
-            json!({ "bootstrap": [&broker], "address_map": { &broker: addresses.line(daemon, site) } });
+            json!({ "bootstrap": [&broker], "address_map": { &broker: addresses.line(process, site) } });
         if let Some(folder) = &setup.certificates {
             cluster["tls"] = certificates::daemon_table(folder);
         } else if setup.authorizer != Authorizer::None {
@@ -115,12 +134,34 @@ pub(super) fn daemon_file(
         }
         (site.to_string(), cluster)
     };
+    setup.sites().into_iter().map(cluster).collect()
+}
+
+pub(super) fn gateway_file(setup: &Setup, addresses: Addresses, number: usize) -> Result<String> {
+    Ok(toml::to_string(&json!({
+        "gateway": {
+            "listen": addresses.gateway(number, 0),
+            "advertised_port": usize::from(addresses.first_port) + Addresses::BALANCER,
+            "broker_ids": "1-2",
+            "http_listen": addresses.gateway_http(number),
+        },
+        "clusters": cluster_tables(setup, addresses, Process::Gateway(number)),
+        "flows": Vec::from_iter(setup.flows.iter().map(Flow::keys)),
+    }))?)
+}
+
+pub(super) fn daemon_file(
+    setup: &Setup,
+    addresses: Addresses,
+    daemon: usize,
+    flows: &[Value],
+) -> Result<String> {
     Ok(toml::to_string(&json!({
         "instance_id": format!("daemon-{daemon}"),
         "worker_group": if setup.are_workers { "strait" } else { "" },
         "site": setup.worker_sites.get(daemon).map_or_else(String::new, Site::to_string),
         "http": { "listen": addresses.http(daemon) },
-        "clusters": setup.sites().into_iter().map(cluster).collect::<Map<_, _>>(),
+        "clusters": cluster_tables(setup, addresses, Process::Daemon(daemon)),
         "flows": flows,
     }))?)
 }

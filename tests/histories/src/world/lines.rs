@@ -1,4 +1,4 @@
-//! The lines between daemons and clusters. Each is a relay that understands Kafka's frames, so that it can delay them, hold
+//! The lines from daemons and gateways to clusters. Each is a relay that understands Kafka's frames, so that it can delay them, hold
 //! them, and turn answers into errors.
 
 use std::cell::RefCell;
@@ -17,9 +17,10 @@ use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::files::Addresses;
+use super::forwarded::{Forwarded, ForwardedBatches};
 use super::refusal::{Patch, Refusals};
 use super::traffic::Traffic;
-use crate::history::{Refusal, Setup, Site};
+use crate::history::{Process, Refusal, Setup, Site};
 
 /// The least time that a request travels, so that requests are in flight when a fault comes.
 const SHORTEST_TRIP: Duration = Duration::from_millis(1);
@@ -33,10 +34,13 @@ struct Condition {
 }
 
 pub(crate) struct Lines {
-    conditions: RefCell<BTreeMap<(usize, Site), Condition>>,
+    conditions: RefCell<BTreeMap<(Process, Site), Condition>>,
     changed: Notify,
     refusals: BTreeMap<Site, Refusals>,
     traffic: RefCell<Traffic>,
+    forwarded: ForwardedBatches,
+    /// What a request and a response each take between a gateway and a cluster.
+    gateway_trip: Duration,
     /// The bytes are then only delayed and held, because the frames cannot be read.
     are_encrypted: bool,
 }
@@ -53,20 +57,23 @@ impl Lines {
                 .map(|site| (site, Refusals::new(missing_at(site), setup.allows_flush)))
                 .collect(),
             traffic: RefCell::new(Traffic::new()),
+            forwarded: ForwardedBatches::default(),
+            gateway_trip: Duration::from_millis(
+                setup.gateways.map_or(0, |gateways| gateways.round_trip_ms / 2),
+            ),
             are_encrypted: setup.certificates.is_some(),
         });
-        for (daemon, site) in
-            (0..setup.daemons).flat_map(|daemon| setup.sites().into_iter().map(move |site| (daemon, site)))
-        {
-            lines.conditions.borrow_mut().insert((daemon, site), Condition::default());
-            let (listener, lines) =
-                (TcpListener::bind(addresses.line(daemon, site)).await?, Rc::clone(&lines));
+        let senders = (0..setup.daemons)
+            .map(Process::Daemon)
+            .chain((0..setup.gateway_instances()).map(Process::Gateway));
+        for (from, site) in senders.flat_map(|from| setup.sites().into_iter().map(move |site| (from, site))) {
+            lines.conditions.borrow_mut().insert((from, site), Condition::default());
+            let (listener, lines) = (TcpListener::bind(addresses.line(from, site)).await?, Rc::clone(&lines));
             let broker = addresses.broker_for_daemons(setup, site);
             spawn_local(async move {
                 while let Ok((client, _)) = listener.accept().await {
                     let (lines, opened_at) = (Rc::clone(&lines), Instant::now());
-                    let connection =
-                        Connection { lines, daemon, site, opened_at, patches: RefCell::default() };
+                    let connection = Connection { lines, from, site, opened_at, patches: RefCell::default() };
                     spawn_local(connection.relay(client, broker.clone()));
                 }
             });
@@ -75,8 +82,14 @@ impl Lines {
     }
 
     fn change(&self, site: Site, daemon: Option<usize>, change: impl Fn(&mut Condition)) {
+        let is_chosen =
+            |from| matches!(from, Process::Daemon(number) if daemon.is_none_or(|one| one == number));
+        self.change_where(|from, to| to == site && is_chosen(from), change);
+    }
+
+    fn change_where(&self, is_chosen: impl Fn(Process, Site) -> bool, change: impl Fn(&mut Condition)) {
         for (&(from, to), condition) in self.conditions.borrow_mut().iter_mut() {
-            if to == site && daemon.is_none_or(|daemon| daemon == from) {
+            if is_chosen(from, to) {
                 change(condition);
             }
         }
@@ -100,6 +113,31 @@ impl Lines {
         self.change(site, None, |condition| *condition = Condition::default());
     }
 
+    /// Cuts an instance off from one cluster, or from all.
+    pub(crate) fn cut_gateway(&self, gateway: usize, site: Option<Site>) {
+        let is_chosen = |from, to| from == Process::Gateway(gateway) && site.is_none_or(|site| site == to);
+        self.change_where(is_chosen, |condition| condition.is_cut = true);
+    }
+
+    pub(crate) fn mend_gateway(&self, gateway: usize) {
+        self.change_where(|from, _| from == Process::Gateway(gateway), |condition| condition.is_cut = false);
+    }
+
+    /// The instances that are cut off, each with the cluster.
+    pub(crate) fn cut_gateways(&self) -> Vec<(usize, Site)> {
+        let conditions = self.conditions.borrow();
+        let cut = conditions.iter().filter_map(|(&(from, site), condition)| match from {
+            Process::Gateway(gateway) if condition.is_cut => Some((gateway, site)),
+            _ => None,
+        });
+        cut.collect()
+    }
+
+    /// The batches that gateways have forwarded, and the responses to them, since the last call.
+    pub(crate) fn take_forwarded(&self) -> Vec<Forwarded> {
+        self.forwarded.take()
+    }
+
     pub(crate) fn refuse(&self, site: Site, refusal: Refusal) {
         if let Some(refusals) = self.refusals.get(&site) {
             refusals.add(refusal);
@@ -111,6 +149,7 @@ impl Lines {
             self.mend(site);
             refusals.clear();
         }
+        self.cut_gateways().into_iter().for_each(|(gateway, _)| self.mend_gateway(gateway));
     }
 
     pub(crate) fn refusals(&self) -> Vec<Refusal> {
@@ -143,7 +182,7 @@ impl Lines {
 
 struct Connection {
     lines: Rc<Lines>,
-    daemon: usize,
+    from: Process,
     site: Site,
     opened_at: Instant,
     /// By correlation id.
@@ -156,17 +195,21 @@ impl Connection {
         let broker = TcpStream::connect(broker).await?;
         client.set_nodelay(true).and(broker.set_nodelay(true))?;
         let ((from_client, to_client), (from_broker, to_broker)) = (client.into_split(), broker.into_split());
+        let (there, back) = match self.from {
+            Process::Gateway(_) => (self.lines.gateway_trip, self.lines.gateway_trip),
+            _ => (SHORTEST_TRIP, Duration::ZERO),
+        };
         // Neither direction ends the other: a request still arrives when its sender has given up.
         let (requests, responses) = tokio::join!(
-            self.carry(from_client, to_broker, SHORTEST_TRIP, Self::on_request),
-            self.carry(from_broker, to_client, Duration::ZERO, Self::on_response),
+            self.carry(from_client, to_broker, there, Self::on_request),
+            self.carry(from_broker, to_client, back, Self::on_response),
         );
         requests.and(responses)
     }
 
     /// Waits for as long as bytes take on this line.
     async fn travel(&self, at_least: Duration) {
-        let condition = || self.lines.conditions.borrow()[&(self.daemon, self.site)];
+        let condition = || self.lines.conditions.borrow()[&(self.from, self.site)];
         let delay = condition().one_way.max(at_least);
         if !delay.is_zero() {
             sleep(delay).await;
@@ -217,9 +260,15 @@ impl Connection {
         let mut header = frame.slice(4..);
         let (api, version, correlation_id) =
             (ApiKey(header.try_get_i16()?), header.try_get_i16()?, header.try_get_i32()?);
-        self.lines.traffic.borrow_mut().count(self.daemon, self.site, api, &frame);
-        let (frame, patch) =
-            self.lines.refusals[&self.site].intercept(api, version, correlation_id, frame)?;
+        self.lines.traffic.borrow_mut().count(self.from, self.site, api, &frame);
+        let (frame, patch) = match (self.from, api) {
+            (Process::Gateway(gateway), ApiKey::PRODUCE) => {
+                let patch = self.lines.forwarded.note(gateway, self.site, version, &frame)?;
+                (frame, Some(patch))
+            }
+            (Process::Gateway(_), _) => (frame, None),
+            _ => self.lines.refusals[&self.site].intercept(api, version, correlation_id, frame)?,
+        };
         self.patches.borrow_mut().extend(patch.map(|patch| (correlation_id, patch)));
         Ok(frame)
     }

@@ -1,14 +1,16 @@
-//! The brokers, daemons and lines of a history, whether they are simulated or real.
+//! The brokers, daemons, gateways and lines of a history, whether they are simulated or real.
 
+mod balancer;
 pub(crate) mod certificates;
 mod files;
+mod forwarded;
 mod lines;
 mod real;
 mod refusal;
 mod simulated;
 mod traffic;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -18,10 +20,12 @@ use strait_test_registry::Registry;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use files::{Addresses, LARGEST_BATCH_BYTES, daemon_principal};
+pub(crate) use forwarded::Reply;
 pub(crate) use lines::Lines;
 pub(crate) use real::Real;
 pub(crate) use simulated::Simulated;
 
+use self::balancer::Balancer;
 use crate::history::{Authorizer, Disk, Process, Setup, Signal, Site};
 
 /// How long a process may take to start or to stop. Only Apache Kafka on a busy machine comes near it.
@@ -32,6 +36,7 @@ const PROCESS_POLL: Duration = Duration::from_millis(100);
 pub(crate) trait Machines {
     fn start_broker(&mut self, site: Site, disk: Disk) -> Result<()>;
     fn start_daemon(&mut self, number: usize) -> Result<()>;
+    fn start_gateway(&mut self, number: usize) -> Result<()>;
     fn signal(&mut self, process: Process, signal: Signal) -> Result<()>;
     fn thaw(&mut self, process: Process) -> Result<()>;
     fn has_ended(&mut self, process: Process) -> Result<bool>;
@@ -51,12 +56,14 @@ enum State {
 
 pub(crate) struct World {
     pub(crate) lines: Rc<Lines>,
+    pub(crate) balancer: Rc<Balancer>,
     pub(crate) addresses: Addresses,
     /// Each is down while its broker is, and loses its data with it.
     pub(crate) registries: BTreeMap<Site, Registry>,
     machines: Box<dyn Machines>,
     has_logins: bool,
     states: BTreeMap<Process, State>,
+    silent_gateways: BTreeSet<usize>,
     /// A super user's connections to each running broker, which do not pass the lines.
     admins: BTreeMap<Site, Cluster>,
 }
@@ -70,6 +77,8 @@ impl World {
     ) -> Result<Self> {
         let mut world = Self {
             lines: Lines::open(setup, addresses).await?,
+            balancer: Rc::default(),
+            silent_gateways: BTreeSet::new(),
             addresses,
             machines,
             has_logins: setup.authorizer != Authorizer::None,
@@ -77,6 +86,12 @@ impl World {
             registries: BTreeMap::new(),
             admins: BTreeMap::new(),
         };
+        if let Some(gateways) = setup.gateways {
+            world
+                .states
+                .extend((0..gateways.instances).map(|number| (Process::Gateway(number), State::Ended)));
+            world.balancer.listen(addresses).await?;
+        }
         for (&site, &dialect) in &setup.registries {
             let registry = Registry::start_at(&addresses.registry(site))?;
             registry.contents().dialect = dialect;
@@ -98,6 +113,16 @@ impl World {
         config.security.sasl =
             self.has_logins.then(|| SaslConfig::Plain { username: user.to_owned(), password });
         config
+    }
+
+    /// An application's settings, with the address of the balancer.
+    pub(crate) fn gateway_client(&self) -> ClientConfig {
+        ClientConfig { bootstrap: vec![self.addresses.balancer(0)], ..self.client(Site::East, "app") }
+    }
+
+    /// The instances that are killed or frozen, and so have not answered their requests in flight.
+    pub(crate) fn silent_gateways(&self) -> &BTreeSet<usize> {
+        &self.silent_gateways
     }
 
     /// `None` unless the cluster is running.
@@ -153,6 +178,10 @@ impl World {
         }
         self.machines.signal(process, signal)?;
         self.states.insert(process, if signal == Signal::Freeze { State::Frozen } else { State::Ended });
+        if let Process::Gateway(number) = process {
+            self.balancer.set_live(number, false);
+            self.silent_gateways.extend((signal != Signal::Terminate).then_some(number));
+        }
         if let Process::Broker(site) = process {
             self.admins.remove(&site);
             if let Some(registry) = self.registries.get(&site) {
@@ -177,6 +206,7 @@ impl World {
             (Some(State::Frozen), _) => self.machines.thaw(process)?,
             (Some(State::Ended), Process::Broker(site)) => self.machines.start_broker(site, disk)?,
             (Some(State::Ended), Process::Daemon(number)) => self.machines.start_daemon(number)?,
+            (Some(State::Ended), Process::Gateway(number)) => self.machines.start_gateway(number)?,
         }
         self.states.insert(process, State::Running);
         if let Process::Broker(site) = process
@@ -201,6 +231,11 @@ impl World {
         match process {
             Process::Daemon(number) => {
                 drop(tokio::net::TcpStream::connect(self.addresses.http(number)).await?)
+            }
+            Process::Gateway(number) => {
+                drop(tokio::net::TcpStream::connect(self.addresses.gateway_http(number)).await?);
+                self.balancer.set_live(number, true);
+                self.silent_gateways.remove(&number);
             }
             Process::Broker(site) => {
                 let admin = Cluster::connect(self.client(site, "admin")).await?;

@@ -15,6 +15,7 @@ use crate::history::{Disk, Process, Setup, Signal, Site, Topic};
 
 /// Starts and stops Apache Kafka.
 const KAFKA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../peers/kafka");
+const NO_GATEWAYS: &str = "gateways run only in the simulation";
 
 pub(crate) struct Real {
     setup: Setup,
@@ -80,6 +81,7 @@ impl Real {
             Process::Daemon(number) => {
                 Ok(self.daemons.get(&number).context("no such daemon")?.id().to_string())
             }
+            Process::Gateway(_) => bail!(NO_GATEWAYS),
         }
     }
 
@@ -156,6 +158,10 @@ impl Machines for Real {
         Ok(())
     }
 
+    fn start_gateway(&mut self, _: usize) -> Result<()> {
+        bail!(NO_GATEWAYS)
+    }
+
     fn signal(&mut self, process: Process, signal: Signal) -> Result<()> {
         let name = match signal {
             Signal::Terminate => "TERM",
@@ -178,6 +184,7 @@ impl Machines for Real {
             Process::Daemon(number) => {
                 self.daemons.get_mut(&number).context("no such daemon")?.try_wait()?.is_some()
             }
+            Process::Gateway(_) => bail!(NO_GATEWAYS),
         })
     }
 

@@ -1,4 +1,4 @@
-//! Strait's broker and daemon as processes of the simulated kernel, with the brokers' logs in memory.
+//! Strait's broker, daemon and gateway as processes of the simulated kernel, with the brokers' logs in memory.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,13 +10,14 @@ use anyhow::{Context, Result, anyhow, ensure};
 use strait_broker::Settings;
 use strait_broker_log::Store;
 use strait_broker_log::store::faulty::FaultyStore;
+use strait_gateway::GatewayOptions;
 use strait_replicator::status::DaemonStatus;
 use strait_replicator::{DaemonOptions, ProcessLog};
 use tempfile::TempDir;
 use tokio::sync::Notify;
 
 use super::Machines;
-use super::files::{Addresses, broker_properties, parse_daemon_file};
+use super::files::{Addresses, broker_properties, gateway_file, parse_daemon_file};
 use crate::history::{Disk, Process, Setup, Signal, Site, Topic};
 
 /// A broker's logs, and the real folder in which it keeps its ids.
@@ -168,6 +169,16 @@ impl Machines for Simulated {
         self.spawn(Process::Daemon(number), |terminate| async move {
             let status = DaemonStatus::default();
             Ok(strait_replicator::replicate(configuration, options, status, || {}, terminate.notified())
+                .await?)
+        });
+        Ok(())
+    }
+
+    fn start_gateway(&mut self, number: usize) -> Result<()> {
+        let file = gateway_file(&self.setup, self.addresses, number)?;
+        let configuration = parse_daemon_file(&file).map_err(|problem| anyhow!(problem))?;
+        self.spawn(Process::Gateway(number), |terminate| async move {
+            Ok(strait_gateway::serve(configuration, GatewayOptions::default(), || {}, terminate.notified())
                 .await?)
         });
         Ok(())

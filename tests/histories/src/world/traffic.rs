@@ -1,4 +1,4 @@
-//! Accounts for every request that a daemon sends.
+//! Accounts for every request that a daemon or a gateway sends.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use strait_wire::api_key::ApiKey;
 use tokio::time::Instant;
 
-use crate::history::Site;
+use crate::history::{Process, Site};
 
 const WINDOW: Duration = Duration::from_secs(30);
 /// The most requests of one kind to one cluster in a window. A flow that works through a backlog stays far below it.
@@ -35,9 +35,14 @@ impl Traffic {
         }
     }
 
-    pub(super) fn count(&mut self, daemon: usize, site: Site, api: ApiKey, frame: &[u8]) {
+    pub(super) fn count(&mut self, from: Process, site: Site, api: ApiKey, frame: &[u8]) {
         let now = Instant::now();
-        (now - self.began, daemon, site as u8, frame).hash(&mut self.trace);
+        let sender = match from {
+            Process::Daemon(number) => number,
+            Process::Gateway(number) => !number,
+            Process::Broker(_) => unreachable!("brokers have no lines"),
+        };
+        (now - self.began, sender, site as u8, frame).hash(&mut self.trace);
         self.requests += 1;
         if now - self.window_began > WINDOW {
             self.window_began = now;

@@ -2,6 +2,7 @@
 
 mod applications;
 mod calm;
+mod gateways;
 mod logs;
 mod status;
 
@@ -14,6 +15,8 @@ use strait_client::Acl;
 use self::applications::{Reader, Right, TopicFacts};
 pub(super) use self::calm::Calm;
 use self::calm::SYNC_TIME;
+use self::gateways::GatewayFacts;
+pub(crate) use self::gateways::{Arrival, Ending, Outage, Sent, Transaction};
 pub(crate) use self::logs::{Entry, Fate, Log, LogId, RecordId, Written};
 pub(crate) use self::status::Named;
 use self::status::Status;
@@ -39,6 +42,7 @@ pub(crate) struct Facts {
 
     pub(crate) records: Vec<Written>,
     pub(crate) schemas: SchemaFacts,
+    pub(crate) gateways: GatewayFacts,
     /// Counts the moves and the damage, after each of which offsets say nothing about the order of records.
     pub(crate) stay: u32,
     pub(crate) topics: BTreeMap<Topic, TopicFacts>,
@@ -137,6 +141,7 @@ impl Facts {
             (Circumstance::SeveralDaemons, setup.daemons > 1),
             (Circumstance::MissingCalls, setup.missing_calls.is_some()),
             (Circumstance::OpenByDefault, setup.authorizer == Authorizer::OpenByDefault),
+            (Circumstance::Gateways, setup.gateways.is_some()),
         ];
         Self {
             setup: setup.clone(),
@@ -153,6 +158,7 @@ impl Facts {
             troubled_topics: BTreeSet::new(),
             records: Vec::new(),
             schemas: SchemaFacts::default(),
+            gateways: GatewayFacts::default(),
             stay: 0,
             topics: Topic::VARIANTS.iter().map(|name| (*name, topic.clone())).collect(),
             readers: BTreeMap::new(),

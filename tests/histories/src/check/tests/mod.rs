@@ -1,5 +1,6 @@
 //! Each test plants one wrong result in the facts of a healthy copy, and expects its symptom and no other.
 
+mod gateways;
 mod groups;
 mod health;
 mod moves;
@@ -43,6 +44,7 @@ fn healthy(topic: Topic) -> Facts {
         daemons: 1,
         are_workers: false,
         worker_sites: Vec::new(),
+        gateways: None,
         authorizer,
         has_acl_for_all: false,
         has_prefixed_acl: false,
