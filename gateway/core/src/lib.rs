@@ -30,4 +30,4 @@ pub use apis::Need;
 pub use gate::{Acknowledgement, Gate, Now, Pass};
 pub use request::{Incoming, Violation};
 pub use route::Route;
-pub use session::{Action, Expected, Noted, Reply, Session, SessionSettings};
+pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};

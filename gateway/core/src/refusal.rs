@@ -10,17 +10,14 @@ use strait_wire::message::add_partitions_to_txn::{
     AddPartitionsToTxnTopicResult,
 };
 use strait_wire::message::end_txn::{EndTxnRequest, EndTxnResponse};
-use strait_wire::message::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use strait_wire::message::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use strait_wire::message::join_group::{JoinGroupRequest, JoinGroupResponse};
-use strait_wire::message::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use strait_wire::message::offset_commit::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use strait_wire::message::produce::{
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
 };
-use strait_wire::message::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use strait_wire::message::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommitResponsePartition,
     TxnOffsetCommitResponseTopic,
@@ -36,7 +33,7 @@ pub(crate) trait Refusable: Request {
     fn refused(&self, code: ErrorCode) -> Self::Response;
 }
 
-/// Tells a client to send a request to another broker, because its cluster has changed. `None` if the request has no such error, so that
+/// Tells a client to send a request again, because its cluster has changed. `None` if the request has no such error, so that
 /// only closing the connection can tell it.
 pub(crate) fn moved(incoming: &Incoming) -> Option<Vec<Bytes>> {
     fn refuse<R: Refusable>(
@@ -48,6 +45,9 @@ pub(crate) fn moved(incoming: &Incoming) -> Option<Vec<Bytes>> {
     }
     fn not_coordinator<R: Refusable>(incoming: &Incoming) -> Option<Vec<Bytes>> {
         refuse::<R>(incoming, |_| Some(ErrorCode::NOT_COORDINATOR))
+    }
+    fn try_later<R: Refusable>(incoming: &Incoming) -> Option<Vec<Bytes>> {
+        refuse::<R>(incoming, |_| Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS))
     }
     match incoming.key() {
         ApiKey::PRODUCE => refuse::<ProduceRequest>(incoming, |request| {
@@ -65,11 +65,10 @@ pub(crate) fn moved(incoming: &Incoming) -> Option<Vec<Bytes>> {
         ApiKey::ADD_OFFSETS_TO_TXN => not_coordinator::<AddOffsetsToTxnRequest>(incoming),
         ApiKey::TXN_OFFSET_COMMIT => not_coordinator::<TxnOffsetCommitRequest>(incoming),
         ApiKey::END_TXN => not_coordinator::<EndTxnRequest>(incoming),
-        ApiKey::OFFSET_COMMIT => not_coordinator::<OffsetCommitRequest>(incoming),
-        ApiKey::JOIN_GROUP => not_coordinator::<JoinGroupRequest>(incoming),
-        ApiKey::SYNC_GROUP => not_coordinator::<SyncGroupRequest>(incoming),
-        ApiKey::HEARTBEAT => not_coordinator::<HeartbeatRequest>(incoming),
-        ApiKey::LEAVE_GROUP => not_coordinator::<LeaveGroupRequest>(incoming),
+        // After NOT_COORDINATOR, librdkafka 2.6 forgets the address of this connection. If it has no other one left, it still
+        // queues FindCoordinator here, and its session expires before that request does.
+        ApiKey::OFFSET_COMMIT => try_later::<OffsetCommitRequest>(incoming),
+        ApiKey::JOIN_GROUP => try_later::<JoinGroupRequest>(incoming),
         _ => None,
     }
 }
@@ -88,9 +87,6 @@ with_one_error! {
     InitProducerIdRequest: InitProducerIdResponse,
     AddOffsetsToTxnRequest: AddOffsetsToTxnResponse,
     EndTxnRequest: EndTxnResponse,
-    SyncGroupRequest: SyncGroupResponse,
-    HeartbeatRequest: HeartbeatResponse,
-    LeaveGroupRequest: LeaveGroupResponse,
 }
 
 impl Refusable for JoinGroupRequest {
@@ -104,23 +100,26 @@ impl Refusable for JoinGroupRequest {
     }
 }
 
+pub(crate) fn refused_partition(index: i32, code: ErrorCode) -> PartitionProduceResponse {
+    let log_start_offset = if code == ErrorCode::UNKNOWN_PRODUCER_ID { NO_RETRY } else { -1 };
+    PartitionProduceResponse {
+        index,
+        error_code: code.0,
+        base_offset: -1,
+        log_start_offset,
+        ..Default::default()
+    }
+}
+
 impl Refusable for ProduceRequest {
     fn refused(&self, code: ErrorCode) -> ProduceResponse {
-        let log_start_offset = if code == ErrorCode::UNKNOWN_PRODUCER_ID { NO_RETRY } else { -1 };
-        let refused = |index| PartitionProduceResponse {
-            index,
-            error_code: code.0,
-            base_offset: -1,
-            log_start_offset,
-            ..Default::default()
-        };
         let topics = self.topic_data.iter().map(|topic| TopicProduceResponse {
             name: topic.name.clone(),
             topic_id: topic.topic_id,
             partition_responses: topic
                 .partition_data
                 .iter()
-                .map(|partition| refused(partition.index))
+                .map(|partition| refused_partition(partition.index, code))
                 .collect(),
         });
         ProduceResponse { responses: topics.collect(), ..ProduceResponse::default() }

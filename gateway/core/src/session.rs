@@ -14,8 +14,17 @@ use crate::request::{Incoming, Violation};
 use crate::route::Route;
 use crate::{refusal, translate};
 
-/// A connection remembers this many names, and as many first batches. Beyond that it forgets them, and does some work again.
-const MOST_REMEMBERED: usize = 10_000;
+/// A connection remembers this many first batches, and this many bytes of names. Beyond that it forgets them, and does some work again.
+const MOST_PROVEN: usize = 5_000;
+const MOST_NOTED_BYTES: usize = 256 << 10;
+/// What a name takes beside its own bytes.
+const NOTE_BYTES: usize = 64;
+/// Kafka refuses longer names.
+pub(crate) const LONGEST_TOPIC: usize = 249;
+/// A broker that refuses a Produce with `acks=0` closes the connection within this time.
+const UNANSWERED_MS: i64 = 1_000;
+/// Clients have given up the batches from before a switch by then. Later, a broker may also have forgotten an idle producer.
+const SEQUENCES_MS: i64 = 300_000;
 
 /// What a session needs to know when it begins.
 #[derive(Clone, Debug)]
@@ -60,10 +69,23 @@ pub struct Reply {
     pub segments: Vec<Bytes>,
     /// The requests behind this one must not reach the broker, so the connection ends here.
     pub is_last: bool,
+    /// It lets a producer begin its next transaction.
+    pub has_ended_transaction: bool,
+}
+
+/// A producer that is ahead of where it was at the switch. If the partition's leader does not know it yet, its batch has overtaken one
+/// that is still on another connection.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct EarlyBatch {
+    pub topic: Arc<str>,
+    pub partition: i32,
+    /// As the cluster has it.
+    pub producer_id: i64,
 }
 
 /// A producer's real id, with a topic by name or id, and a partition.
-pub(crate) type ProducerPlace = (i64, String, Uuid, i32);
+pub(crate) type ProducerPlace = (i64, Arc<str>, Uuid, i32);
 
 /// The state of one connection.
 pub struct Session {
@@ -75,8 +97,29 @@ pub struct Session {
     pub(crate) has_earlier_epochs: bool,
     /// Where the broker has accepted a batch from a producer of an earlier term.
     proven: BTreeSet<ProducerPlace>,
+    /// The batches of the next request that the gateway refuses. `None` once the sequences of the last switch no longer count.
+    pub(crate) overtaking: Option<BTreeSet<EarlyBatch>>,
     noted: BTreeSet<Noted>,
+    noted_bytes: usize,
     news: Vec<Noted>,
+    /// The topics of Produce requests with `acks=0` that the broker may yet refuse, and when the last of them was added.
+    unanswered: (BTreeSet<Noted>, i64),
+    now_ms: i64,
+}
+
+impl Noted {
+    fn topic(name: &str, real_id: Uuid) -> Self {
+        if real_id.is_zero() { Self::Name(Used::Topic(name.to_owned())) } else { Self::TopicId(real_id) }
+    }
+
+    fn name_bytes(&self) -> usize {
+        match self {
+            Self::Name(Used::Topic(name) | Used::Group(name, _) | Used::TransactionalId(name, _)) => {
+                name.len()
+            }
+            _ => 0,
+        }
+    }
 }
 
 impl SessionSettings {
@@ -112,7 +155,11 @@ impl Session {
             has_earlier_epochs: false,
             proven: BTreeSet::new(),
             noted: BTreeSet::new(),
+            noted_bytes: 0,
             news: Vec::new(),
+            unanswered: Default::default(),
+            overtaking: None,
+            now_ms: 0,
         }
     }
 
@@ -136,6 +183,23 @@ impl Session {
         } else {
             Err(Violation::NotLoggedIn(incoming.key()))
         }
+    }
+
+    /// Takes the time at which a request has arrived. The caller must ask the cluster about the batches that this returns, and tell
+    /// [`Self::on_overtaking`] which of their producers it does not know.
+    pub fn on_arrival(&mut self, incoming: &Incoming, now_ms: i64) -> Result<Vec<EarlyBatch>, Violation> {
+        self.now_ms = now_ms;
+        if !self.unanswered.0.is_empty() && now_ms.saturating_sub(self.unanswered.1) >= UNANSWERED_MS {
+            std::mem::take(&mut self.unanswered.0).into_iter().for_each(|noted| self.note(noted));
+        }
+        let is_recent = incoming.key() == ApiKey::PRODUCE
+            && now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS;
+        self.overtaking = is_recent.then(BTreeSet::new);
+        if is_recent { translate::early_batches(incoming, self) } else { Ok(Vec::new()) }
+    }
+
+    pub fn on_overtaking(&mut self, batches: impl IntoIterator<Item = EarlyBatch>) {
+        self.overtaking = Some(batches.into_iter().collect());
     }
 
     pub fn on_request(&mut self, incoming: &Incoming) -> Result<Action, Violation> {
@@ -171,20 +235,29 @@ impl Session {
         if self.noted.contains(&noted) {
             return;
         }
-        if self.noted.len() >= MOST_REMEMBERED {
-            self.noted.clear();
+        if self.noted_bytes >= MOST_NOTED_BYTES {
+            (self.noted, self.noted_bytes) = Default::default();
         }
+        self.noted_bytes += NOTE_BYTES + noted.name_bytes();
         self.noted.insert(noted.clone());
         self.news.push(noted);
     }
 
     /// Notes a topic of a message that has either its name or its real id.
     pub(crate) fn note_topic(&mut self, name: &str, real_id: Uuid) {
-        self.note(if real_id.is_zero() {
-            Noted::Name(Used::Topic(name.to_owned()))
-        } else {
-            Noted::TopicId(real_id)
-        });
+        self.note(Noted::topic(name, real_id));
+    }
+
+    /// The same for a request that gets no response. It counts if the connection is still open a moment later.
+    pub(crate) fn note_topic_later(&mut self, name: &str, real_id: Uuid) {
+        let (noted, (topics, since_ms)) = (Noted::topic(name, real_id), &mut self.unanswered);
+        if !self.noted.contains(&noted)
+            && name.len() <= LONGEST_TOPIC
+            && topics.len() < MOST_NOTED_BYTES / (NOTE_BYTES + LONGEST_TOPIC)
+            && topics.insert(noted)
+        {
+            *since_ms = self.now_ms;
+        }
     }
 
     pub(crate) fn is_proven(&self, place: &ProducerPlace) -> bool {
@@ -192,7 +265,7 @@ impl Session {
     }
 
     pub(crate) fn prove(&mut self, place: ProducerPlace) {
-        if self.proven.len() >= MOST_REMEMBERED {
+        if self.proven.len() >= MOST_PROVEN {
             self.proven.clear();
         }
         self.proven.insert(place);

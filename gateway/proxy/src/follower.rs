@@ -42,6 +42,8 @@ pub(crate) struct Follower<'a> {
     /// When the last renewal began, and what it has confirmed.
     renewed: Option<(Instant, Option<Order>)>,
     offer_read_at: Option<Instant>,
+    /// The ids of the brokers at the last listing.
+    listed: Vec<i32>,
     has_taken_over_usage: bool,
 }
 
@@ -57,6 +59,7 @@ impl<'a> Follower<'a> {
             view,
             renewed: None,
             offer_read_at: None,
+            listed: Vec::new(),
             has_taken_over_usage: false,
         }
     }
@@ -165,9 +168,10 @@ impl<'a> Follower<'a> {
     /// Lists the brokers, and names the topics that clients have used by id, which an operation needs with the next confirmation.
     async fn list(&mut self, cluster: &Cluster) -> Result<(), ClientError> {
         let (instance, brokers) = (self.instance, &self.instance.clusters[self.side]);
-        if brokers.refresh(cluster).await? {
+        brokers.refresh(cluster).await?;
+        if std::mem::replace(&mut self.listed, brokers.ids()) != self.listed {
             self.offer_read_at = None;
-            for broker in brokers.ids().into_iter().filter(|id| instance.addresses.of(*id).is_none()) {
+            for broker in self.listed.iter().copied().filter(|id| instance.addresses.of(*id).is_none()) {
                 warn!(
                     cluster = brokers.alias,
                     broker,

@@ -19,6 +19,7 @@ use strait_wire::message::fetch::{
 };
 use strait_wire::message::heartbeat::HeartbeatRequest;
 use strait_wire::message::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use strait_wire::message::join_group::JoinGroupRequest;
 use strait_wire::message::metadata::{
     MetadataRequest, MetadataResponse, MetadataResponseBroker, MetadataResponsePartition,
     MetadataResponseTopic,
@@ -49,6 +50,8 @@ fn session() -> Session {
     arrival.with_other_offsets.insert(audit);
     let mut carried = CarriedTransaction::default();
     (carried.shown, carried.real, carried.last_committed) = ((7, 3), (50, 0), Some(true));
+    carried.ended_with = (7, 2);
+    arrival.note_sequence(Term::FIRST, (8, 0), &(orders.clone(), 0), 39);
     carried.sequences.insert(orders, [(0, 10)].into());
     arrival.transactions.insert("payments".to_owned(), carried);
     let seats = arrival.carry_members("billing", 9, [("member".to_owned(), "seat".to_owned())].into());
@@ -99,7 +102,9 @@ fn exchange_as<B: Request, R: Request>(
 ) -> Exchange<B, R> {
     let incoming = session.read(frame_of(request, version)).expect("an offered request");
     let (received, is_awaited, reply) = match session.on_request(&incoming).expect("a valid request") {
-        Action::Refuse(segments) => (None, false, Reply { segments, is_last: false }),
+        Action::Refuse(segments) => {
+            (None, false, Reply { segments, is_last: false, has_ended_transaction: false })
+        }
         Action::Forward(segments, expected) => {
             let ((received, version), expected) =
                 (request_in::<B>(&segments), expected.expect("a response is expected"));
@@ -513,4 +518,60 @@ fn a_held_request_is_sent_to_another_broker_if_it_has_an_error_for_that() {
     );
     assert_eq!(refusal(frame_of(&ProduceRequest { acks: 0, ..produce(None, (-1, -1), -1) }, 13)), None);
     assert_eq!(refusal(frame_of(&MetadataRequest::default(), 12)), None);
+    assert_eq!(refusal(frame_of(&HeartbeatRequest::default(), 4)), None);
+    let refused = refusal(frame_of(&JoinGroupRequest::default(), 9)).expect("an error");
+    let (_, response) = response_body::<JoinGroupRequest>(without_length(&refused), 9).expect("a response");
+    assert_eq!(response.error_code, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS.0);
+}
+
+#[test]
+fn after_a_planned_switch_a_producer_continues_with_exactly_its_next_batch() {
+    let send = |sequence, at_ms, is_known: bool| {
+        let (mut session, request) = (session(), produce(None, (8, 0), sequence));
+        let early = session
+            .on_arrival(&session.read(frame_of(&request, 13)).expect("a request"), at_ms)
+            .expect("a request");
+        if !early.is_empty() {
+            session.on_overtaking(early.iter().filter(|_| !is_known).cloned());
+        }
+        let sent = exchange(&mut session, &request, 13, &ProduceResponse::default());
+        let withheld = sent
+            .response
+            .responses
+            .first()
+            .map(|topic| (topic.topic_id, ErrorCode(topic.partition_responses[0].error_code)));
+        assert_eq!(sent.received.expect("forwarded").topic_data.is_empty(), withheld.is_some());
+        (early.len(), withheld)
+    };
+    assert_eq!(send(40, 0, false), (0, None));
+    assert_eq!(send(39, 0, false), (0, Some((SHOWN_ID, ErrorCode::DUPLICATE_SEQUENCE_NUMBER))));
+    assert_eq!(send(41, 0, false), (1, Some((SHOWN_ID, ErrorCode::NOT_LEADER_OR_FOLLOWER))));
+    assert_eq!(send(41, 0, true), (1, None));
+    assert_eq!(send(41, SEQUENCES_MS, false), (0, None));
+}
+
+#[test]
+fn a_producer_that_has_been_idle_since_before_a_failover_is_no_zombie() {
+    let mut session = session();
+    Arc::get_mut(&mut session.route).expect("the only one").arrival.last_uncarried = Some(Term::FIRST);
+    let refused =
+        exchange(&mut session, &produce(Some("payments"), (9, 0), 0), 11, &ProduceResponse::default())
+            .response;
+    assert_eq!(refused.responses[0].partition_responses[0].error_code, ErrorCode::UNKNOWN_PRODUCER_ID.0);
+}
+
+#[test]
+fn a_topic_without_acknowledgements_counts_only_if_the_connection_survives() {
+    let mut session = session();
+    let incoming = session
+        .read(frame_of(&ProduceRequest { acks: 0, ..produce(None, (-1, -1), -1) }, 13))
+        .expect("a request");
+    let news = [0, 999, 1_000].map(|at_ms| {
+        assert!(
+            session.on_arrival(&incoming, at_ms).is_ok()
+                && matches!(session.on_request(&incoming), Ok(Action::Forward(_, None)))
+        );
+        session.take_news().len()
+    });
+    assert_eq!(news, [0, 0, 1]);
 }

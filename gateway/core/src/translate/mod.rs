@@ -20,6 +20,8 @@ use strait_wire::codec::{Request, response_body, response_frame};
 use crate::request::{Incoming, Violation, framed};
 use crate::session::{Action, Expected, Reply, Session};
 
+pub(crate) use produce::early_batches;
+
 type Outcome = Result<Action, Violation>;
 
 pub(crate) fn request(incoming: &Incoming, session: &mut Session) -> Outcome {
@@ -65,7 +67,7 @@ fn unchanged(incoming: &Incoming, _: &mut Session) -> Outcome {
 }
 
 fn reply(segments: Vec<Bytes>) -> Reply {
-    Reply { segments, is_last: false }
+    Reply { segments, is_last: false, has_ended_transaction: false }
 }
 
 fn check_correlation(expected: i32, found: i32) -> Result<(), Violation> {

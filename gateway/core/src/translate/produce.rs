@@ -1,48 +1,76 @@
 //! Produce. Only the 61-byte header of a batch is read, and only a producer's id, epoch and sequence are changed.
 //!
-//! A broker that does not know a producer accepts any sequence. If it refused that producer's first batch and accepted the second, the
-//! first could never be written. So the first batch of a producer from an earlier term goes alone, and its refusal ends the connection.
+//! A broker that does not know a producer accepts any sequence, so the gateway keeps the order of a producer from an earlier term itself:
+//!
+//! - Its first batch goes alone, and a refusal ends the connection. Otherwise the broker could accept the second instead.
+//! - After a planned switch, a batch that the old cluster had written is answered as a duplicate.
+//! - A batch that is ahead of the next one is refused until the broker knows the producer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use strait_failover::gateways::{Term, Used};
-use strait_wire::batch::ClosedBatch;
+use strait_wire::batch::{BatchHeader, ClosedBatch};
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::produce::{PartitionProduceData, ProduceRequest, ProduceResponse};
+use strait_wire::ids::Uuid;
+use strait_wire::message::produce::{
+    PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
+    TopicProduceResponse,
+};
 
 use super::cluster::show_address;
 use super::transactions::Standing;
 use super::{Call, Outcome};
-use crate::refusal::Refusable;
+use crate::refusal::{Refusable, refused_partition};
 use crate::request::{Incoming, Violation};
-use crate::session::{Action, Expected, Noted, ProducerPlace, Session};
+use crate::session::{Action, EarlyBatch, Expected, LONGEST_TOPIC, Noted, ProducerPlace, Reply, Session};
+
+/// Sequences wrap around, so one counts as earlier if it is at most this far behind.
+const LONGEST_RETRY: i32 = 1 << 20;
+
+/// By the name and the id of a topic.
+type Withheld = BTreeMap<(String, Uuid), Vec<PartitionProduceResponse>>;
+
+/// What translating a request has found.
+#[derive(Default)]
+struct Found {
+    firsts: Vec<ProducerPlace>,
+    /// The responses for batches that are not forwarded, with the cluster's topic ids.
+    withheld: Withheld,
+    /// The error with which the gateway refuses the whole request.
+    refusal: Option<ErrorCode>,
+}
 
 pub(super) fn produce(incoming: &Incoming, session: &mut Session) -> Outcome {
-    let mut request: ProduceRequest = incoming.body()?;
-    let firsts = match translate_producers(&mut request, session)? {
-        Ok(firsts) => firsts,
-        Err(code) => {
-            let refused = incoming.body::<ProduceRequest>()?.refused(code);
-            return Ok(Action::Refuse(if request.acks == 0 {
-                Vec::new()
-            } else {
-                incoming.answer::<ProduceRequest>(&refused)?
-            }));
-        }
-    };
+    let (mut request, mut found) = (incoming.body::<ProduceRequest>()?, Found::default());
+    for topic in &mut request.topic_data {
+        translate_topic(topic, request.transactional_id.as_deref(), session, &mut found)?;
+    }
+    let Found { firsts, withheld, refusal } = found;
+    if let Some(code) = refusal {
+        let refused = incoming.body::<ProduceRequest>()?.refused(code);
+        return Ok(Action::Refuse(if request.acks == 0 {
+            Vec::new()
+        } else {
+            incoming.answer::<ProduceRequest>(&refused)?
+        }));
+    }
+    if !withheld.is_empty() {
+        request.topic_data.retain(|topic| !topic.partition_data.is_empty());
+    }
     let segments = incoming.with_body(&request)?;
     if request.acks == 0 {
-        // No response will say whether the broker has accepted these, but it closes the connection if it has not.
-        request.topic_data.iter().for_each(|topic| session.note_topic(&topic.name, topic.topic_id));
+        request.topic_data.iter().for_each(|topic| session.note_topic_later(&topic.name, topic.topic_id));
         return Ok(Action::Forward(segments, None));
     }
-    let (call, is_awaited, transactional_id) =
-        (Call::of(incoming), !firsts.is_empty(), request.transactional_id);
+    let (call, transactional_id) = (Call::of(incoming), request.transactional_id);
+    let is_awaited = !firsts.is_empty() || !withheld.is_empty();
     let expected = Expected::new(move |frame, session| {
         let mut response = call.read::<ProduceRequest>(frame)?;
         let is_last = !prove(firsts, &response, session);
+        add_withheld(&mut response, withheld);
         show(&mut response, transactional_id, session);
-        let mut reply = call.reply::<ProduceRequest>(&response)?;
-        reply.is_last = is_last;
-        Ok(reply)
+        Ok(Reply { is_last, ..call.reply::<ProduceRequest>(&response)? })
     });
     Ok(Action::Forward(segments, Some(expected.awaited_if(is_awaited))))
 }
@@ -52,40 +80,135 @@ fn batch_of(partition: &PartitionProduceData) -> Option<ClosedBatch> {
     ClosedBatch::new(partition.records.as_ref()?.slices.first()?.clone()).ok()
 }
 
-/// Returns the first batches in the request, or the error with which the gateway refuses it.
-fn translate_producers(
-    request: &mut ProduceRequest,
-    session: &Session,
-) -> Result<Result<Vec<ProducerPlace>, ErrorCode>, Violation> {
-    let (route, mut firsts) = (&session.route, Vec::new());
-    for topic in &mut request.topic_data {
-        route.real_topic_id(&mut topic.topic_id);
-        for partition in &mut topic.partition_data {
-            let Some(batch) = batch_of(partition) else { continue };
-            let header = batch.header();
-            let shown = (header.producer_id, header.producer_epoch, header.base_sequence);
-            let transactional_id =
-                request.transactional_id.as_deref().filter(|_| header.attributes.is_transactional());
-            let real = match (Standing::of(route, transactional_id, (shown.0, shown.1))?, transactional_id) {
-                (Standing::Current(id), _) => (id, shown.1, shown.2),
-                (Standing::Carried(entry), _) => {
-                    let name = route.topic_name(&topic.name, topic.topic_id);
-                    (entry.real.0, entry.real.1, entry.real_sequence(name, partition.index, shown.2))
-                }
-                (Standing::Zombie(_), _) => return Ok(Err(ErrorCode::INVALID_PRODUCER_EPOCH)),
-                (Standing::Left, Some(_)) => return Ok(Err(ErrorCode::UNKNOWN_PRODUCER_ID)),
-                (Standing::Left, None) => (route.term.real_producer(shown.0), shown.1, shown.2),
-            };
-            if Term::of_producer(shown.0).is_some_and(|issued| issued < route.term) {
-                let place = (real.0, topic.name.clone(), topic.topic_id, partition.index);
-                firsts.extend(Some(place).filter(|place| !session.is_proven(place)));
-            }
-            if real != shown {
-                partition.records = Some(batch.with_producer(real.0, real.1, real.2).into());
+/// How a batch without a transaction relates to the last one that the old cluster has written.
+enum Order {
+    NextOrUnknown,
+    Written,
+    Ahead(EarlyBatch),
+}
+
+/// `topic` has the cluster's id.
+fn order_of(header: &BatchHeader, (topic, partition): (&TopicProduceData, i32), session: &Session) -> Order {
+    let (route, shown) = (&session.route, (header.producer_id, header.producer_epoch));
+    let name = route.topic_name(&topic.name, topic.topic_id);
+    let last = route
+        .arrival
+        .last_sequence(shown, name, partition)
+        .filter(|_| session.overtaking.is_some() && !header.attributes.is_transactional());
+    match last.map(|last| last.wrapping_sub(header.base_sequence) & i32::MAX) {
+        None | Some(i32::MAX) => Order::NextOrUnknown,
+        Some(..LONGEST_RETRY) => Order::Written,
+        Some(_) => Order::Ahead(EarlyBatch {
+            topic: name.into(),
+            partition,
+            producer_id: route.term.real_producer(shown.0),
+        }),
+    }
+}
+
+/// The batches of a request that are ahead, from producers of which this connection does not know that the broker has accepted any.
+pub(crate) fn early_batches(incoming: &Incoming, session: &Session) -> Result<Vec<EarlyBatch>, Violation> {
+    let mut early = BTreeSet::new();
+    for mut topic in incoming.body::<ProduceRequest>()?.topic_data {
+        session.route.real_topic_id(&mut topic.topic_id);
+        for partition in &topic.partition_data {
+            if let Some(Order::Ahead(batch)) =
+                batch_of(partition).map(|batch| order_of(batch.header(), (&topic, partition.index), session))
+                && !session.is_proven(&(
+                    batch.producer_id,
+                    topic.name.as_str().into(),
+                    topic.topic_id,
+                    partition.index,
+                ))
+            {
+                early.insert(batch);
             }
         }
     }
-    Ok(Ok(firsts))
+    Ok(early.into_iter().collect())
+}
+
+fn translate_topic(
+    topic: &mut TopicProduceData,
+    transactional_id: Option<&str>,
+    session: &Session,
+    found: &mut Found,
+) -> Result<(), Violation> {
+    let (route, mut name, mut withheld) = (&session.route, None::<Arc<str>>, Vec::new());
+    route.real_topic_id(&mut topic.topic_id);
+    if topic.name.len() > LONGEST_TOPIC {
+        // The broker has no such topic.
+        return Ok(());
+    }
+    for mut partition in std::mem::take(&mut topic.partition_data) {
+        let Some(batch) = batch_of(&partition) else {
+            topic.partition_data.push(partition);
+            continue;
+        };
+        let header = batch.header();
+        let (shown, sequence) = ((header.producer_id, header.producer_epoch), header.base_sequence);
+        let transactional_id = transactional_id.filter(|_| header.attributes.is_transactional());
+        let real = match (Standing::of(route, transactional_id, shown)?, transactional_id) {
+            (Standing::Current(id), _) => Ok((id, shown.1, sequence)),
+            (Standing::Carried(entry), _) => Ok((
+                entry.real.0,
+                entry.real.1,
+                entry.real_sequence(route.topic_name(&topic.name, topic.topic_id), partition.index, sequence),
+            )),
+            (Standing::Zombie(_), _) => Err(*found.refusal.insert(ErrorCode::INVALID_PRODUCER_EPOCH)),
+            (Standing::Left, Some(_)) => Err(*found.refusal.insert(ErrorCode::UNKNOWN_PRODUCER_ID)),
+            (Standing::Left, None) => match order_of(header, (topic, partition.index), session) {
+                Order::Written => Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER),
+                Order::Ahead(early)
+                    if session.overtaking.as_ref().is_some_and(|all| all.contains(&early)) =>
+                {
+                    Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+                }
+                _ => Ok((route.term.real_producer(shown.0), shown.1, sequence)),
+            },
+        };
+        let real = match real {
+            Ok(real) => real,
+            Err(code) => {
+                withheld.push(refused_partition(partition.index, code));
+                continue;
+            }
+        };
+        if Term::of_producer(shown.0).is_some_and(|issued| issued < route.term) {
+            let place = (
+                real.0,
+                Arc::clone(name.get_or_insert_with(|| topic.name.as_str().into())),
+                topic.topic_id,
+                partition.index,
+            );
+            found.firsts.extend(Some(place).filter(|place| !session.is_proven(place)));
+        }
+        if real != (shown.0, shown.1, sequence) {
+            partition.records = Some(batch.with_producer(real.0, real.1, real.2).into());
+        }
+        topic.partition_data.push(partition);
+    }
+    if !withheld.is_empty() {
+        found.withheld.entry((topic.name.clone(), topic.topic_id)).or_default().extend(withheld);
+    }
+    Ok(())
+}
+
+fn add_withheld(response: &mut ProduceResponse, mut withheld: Withheld) {
+    if withheld.is_empty() {
+        return;
+    }
+    for topic in &mut response.responses {
+        topic
+            .partition_responses
+            .extend(withheld.remove(&(topic.name.clone(), topic.topic_id)).unwrap_or_default());
+    }
+    let others = withheld.into_iter().map(|((name, topic_id), partition_responses)| TopicProduceResponse {
+        name,
+        topic_id,
+        partition_responses,
+    });
+    response.responses.extend(others);
 }
 
 /// Notes which first batches the broker has accepted. Returns whether it has accepted all.
@@ -93,9 +216,9 @@ fn prove(firsts: Vec<ProducerPlace>, response: &ProduceResponse, session: &mut S
     if firsts.is_empty() {
         return true;
     }
-    let accepted = std::collections::BTreeSet::from_iter(response.responses.iter().flat_map(|topic| {
+    let accepted = BTreeSet::from_iter(response.responses.iter().flat_map(|topic| {
         let partitions = topic.partition_responses.iter().filter(|partition| partition.error_code == 0);
-        partitions.map(|partition| (&topic.name, topic.topic_id, partition.index))
+        partitions.map(|partition| (topic.name.as_str(), topic.topic_id, partition.index))
     }));
     let (proven, refused): (Vec<_>, Vec<_>) =
         firsts.into_iter().partition(|(_, name, id, partition)| accepted.contains(&(name, *id, *partition)));

@@ -17,7 +17,7 @@ use super::{Call, Outcome, forward};
 use crate::refusal::Refusable;
 use crate::request::{Incoming, Violation};
 use crate::route::Route;
-use crate::session::{Action, Expected, Noted, Session};
+use crate::session::{Action, Expected, Noted, Reply, Session};
 
 const NOBODY: i64 = i64::MAX;
 /// From this version on, each EndTxn raises the epoch, and its response has the next ids (KIP-890).
@@ -49,8 +49,8 @@ impl<'a> Standing<'a> {
             Some(issued) if issued < route.term => {
                 match transactional_id.and_then(|id| route.arrival.transactions.get(id)) {
                     Some(entry) if entry.shown == shown => Self::Carried(entry),
-                    Some(entry) => Self::Zombie(entry),
-                    None => Self::Left,
+                    Some(entry) if Some(issued) > route.arrival.last_uncarried => Self::Zombie(entry),
+                    _ => Self::Left,
                 }
             }
             _ => Self::Current(route.term.real_producer(shown.0)),
@@ -181,9 +181,7 @@ pub(super) fn end(incoming: &Incoming, session: &mut Session) -> Outcome {
         matches!(standing, Standing::Carried(entry) if !has_new_ids && entry.last_committed == outcome);
     (request.producer_id, request.producer_epoch) = match standing {
         Standing::Zombie(entry)
-            if has_new_ids
-                && entry.last_committed == outcome
-                && entry.shown == (shown.0, shown.1.wrapping_add(1)) =>
+            if has_new_ids && entry.last_committed == outcome && entry.ended_with == shown =>
         {
             return end_elsewhere(incoming, request, entry.shown);
         }
@@ -204,7 +202,10 @@ pub(super) fn end(incoming: &Incoming, session: &mut Session) -> Outcome {
         }
         response.producer_id = show_producer(session, response.producer_id)?;
         note(session, response.error_code, Some(request.transactional_id), None);
-        call.reply::<EndTxnRequest>(&response)
+        Ok(Reply {
+            has_ended_transaction: response.error_code == 0,
+            ..call.reply::<EndTxnRequest>(&response)?
+        })
     });
     Ok(Action::Forward(segments, Some(expected)))
 }

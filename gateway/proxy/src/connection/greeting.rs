@@ -105,6 +105,9 @@ async fn attempt<'a>(
     let mut session = Session::new(settings);
     let incoming = session.read(first.bytes.clone())?;
 
+    if let Some(broker) = accepted.broker {
+        brokers.look_for(broker).await;
+    }
     let (address, is_stand_in) = brokers
         .choose(accepted.broker, turn)
         .ok_or_else(|| Closed::new(Reason::Broker, format!("{} has not answered yet", brokers.alias)))?;

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_gateway_core::{Action, Incoming, Need, Pass, Session};
+use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frame, Frames, ReadHalf};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::greeting::ToBroker;
 use super::outbox::Outbox;
@@ -18,6 +19,8 @@ use crate::metrics::{CountedClient, Reason};
 
 /// The default heartbeat interval of the consumer protocol, which is longer than that of the classic one.
 const REJOIN_DELAY: Duration = Duration::from_secs(5);
+/// By then, clients with default settings have given a request up, and sent it again on another connection.
+const HOLD_LIMIT: Duration = Duration::from_secs(30);
 /// After a switch, the requests that a client has sent behind a held one arrive within this time.
 const PIPELINE_WAIT: Duration = Duration::from_millis(20);
 
@@ -154,38 +157,47 @@ impl<'a> Requests<'a> {
         if is_logged_in && self.client.is_none() {
             self.client = Some(instance.counters.count_client(incoming.client_id()));
         }
+        let early = self.session(|session| session.on_arrival(&incoming, unix_ms()))?;
+        if !early.is_empty() {
+            self.flush().await?;
+            let overtaking = Box::pin(instance.brokers_of(&self.link.route.0).unknown_producers(early)).await;
+            self.session(|session| session.on_overtaking(overtaking));
+        }
         // Room for the response comes first, so that nothing waits between the look at the gate and the write.
         let room = self.owing.clone().reserve_owned().await.map_err(|_| Closed::BY_CLIENT)?;
         let write = match self.try_admit(&incoming) {
             Some(write) => write,
             None => Box::pin(self.hold(&incoming, interrupted.as_mut())).await?,
         };
-        let (segments, expected) = match self.session(|session| session.on_request(&incoming))? {
-            Action::Forward(segments, expected) => (segments, expected),
+        let awaited = match self.session(|session| session.on_request(&incoming))? {
+            // A refusal can be larger than its request, so a client that does not read gets only one.
             Action::Refuse(segments) => {
-                room.send(Owed::Refusal(segments));
-                return Ok(());
+                let (answered, awaited) = oneshot::channel();
+                room.send(Owed::Refusal { segments, memory, answered: Some(answered) });
+                Some(awaited)
+            }
+            Action::Forward(segments, None) => {
+                self.outbox.push(segments, memory);
+                self.session(|session| hand_over_news(instance, session));
+                self.unanswered.extend(write.map(|(_, in_flight)| in_flight));
+                None
+            }
+            Action::Forward(segments, Some(expected)) => {
+                self.outbox.push(segments, memory);
+                let is_held = incoming.need() == Need::EndTransaction
+                    && write.as_ref().is_some_and(|(pass, _)| pass.is_ending_transactions());
+                // A write behind a held response could not be answered, and the switch would wait for it.
+                let (answered, awaited) = (expected.is_awaited() || is_held).then(oneshot::channel).unzip();
+                room.send(Owed::Response(Forwarded { expected, write, is_held, answered }));
+                awaited
             }
         };
-        self.outbox.push(segments, memory);
-        let Some(expected) = expected else {
-            self.session(|session| hand_over_news(instance, session));
-            self.unanswered.extend(write.map(|(_, in_flight)| in_flight));
-            return Ok(());
-        };
-        let is_held = incoming.need() == Need::EndTransaction
-            && write.as_ref().is_some_and(|(pass, _)| pass.is_ending_transactions());
-        // A write behind a held response could not be answered, and the switch would wait for it.
-        let (answered, awaited) = (expected.is_awaited() || is_held).then(oneshot::channel).unzip();
-        room.send(Owed::Response(Forwarded { expected, write, is_held, answered }));
-        if let Some(awaited) = awaited {
-            self.flush().await?;
-            tokio::select! {
-                answered = awaited => answered.map_err(|_| Interrupted::Stopped)?,
-                interruption = interrupted => return Err(interruption),
-            }
+        let Some(awaited) = awaited else { return Ok(()) };
+        self.flush().await?;
+        tokio::select! {
+            answered = awaited => answered.map_err(|_| Interrupted::Stopped),
+            interruption = interrupted => Err(interruption),
         }
-        Ok(())
     }
 
     /// `None` if the request must wait. Otherwise what a write needs until it is answered.
@@ -208,7 +220,7 @@ impl<'a> Requests<'a> {
     ) -> Result<Option<(Pass, InFlight)>, Interrupted> {
         self.flush().await?;
         let (instance, (route, switched_at)) = (self.link.instance, &self.link.route);
-        let _held = instance.counters.count_held();
+        let (_held, deadline) = (instance.counters.count_held(), Instant::now() + HOLD_LIMIT);
         loop {
             let opened = async {
                 match switched_at.filter(|_| incoming.need() == Need::Nothing) {
@@ -224,6 +236,7 @@ impl<'a> Requests<'a> {
                 }),
                 // A client that has given up has sent the request again on another connection, and this copy must not follow it.
                 () = self.frames.closed() => return Err(Closed::BY_CLIENT.into()),
+                () = sleep_until(deadline) => return Err(Closed::new(Reason::Switch, format!("a request was held for {HOLD_LIMIT:?}")).into()),
                 () = opened => {}
             }
             if let Some(write) = self.try_admit(incoming) {
@@ -234,12 +247,13 @@ impl<'a> Requests<'a> {
 
     /// Tells the client that the held request, and those behind it, must go to another broker.
     async fn refuse_from(&mut self, mut incoming: Incoming) {
-        while let Some(refusal) = self.session(|session| session.on_switch(&incoming))
-            && self.owing.send(Owed::Refusal(refusal)).await.is_ok()
+        let mut memory = None;
+        while let Some(segments) = self.session(|session| session.on_switch(&incoming))
+            && self.owing.send(Owed::Refusal { segments, memory, answered: None }).await.is_ok()
             && let Ok(Ok(frame)) = timeout(PIPELINE_WAIT, self.read()).await
             && let Ok(next) = self.session(|session| session.read(frame.bytes))
         {
-            incoming = next;
+            (incoming, memory) = (next, frame.memory);
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use strait_gateway_core::{Acknowledgement, Expected, Gate, Now, Pass, Session};
 use strait_replicator_flow::clock::unix_ms;
-use strait_server::{Frame, WriteHalf};
+use strait_server::{Frame, MemoryShare, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -22,7 +22,7 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 
 /// What the client gets for one request.
 pub(super) enum Owed {
-    Refusal(Vec<Bytes>),
+    Refusal { segments: Vec<Bytes>, memory: Option<MemoryShare>, answered: Option<oneshot::Sender<()>> },
     Response(Forwarded),
 }
 
@@ -53,6 +53,11 @@ pub(super) fn hand_over_news(instance: &Instance, session: &mut Session) {
     }
 }
 
+/// Lets the requests' loop continue, unless it has stopped.
+fn resume(answered: Option<oneshot::Sender<()>>) {
+    answered.map(|answered| answered.send(()));
+}
+
 impl<'a> Responses<'a> {
     pub(super) fn new(
         link: &'a Link<'a>,
@@ -78,7 +83,11 @@ impl<'a> Responses<'a> {
     /// A client that does not read keeps the responses to its writes from being read, and a switch would wait for them.
     async fn flush(&mut self) -> Result<(), Closed> {
         let instance = self.link.instance;
-        let is_in_the_way = || instance.memory.responses.is_short() || !instance.traffic.held_for().is_zero();
+        let is_in_the_way = || {
+            instance.memory.responses.is_short()
+                || instance.memory.requests.is_short()
+                || !instance.traffic.held_for().is_zero()
+        };
         self.outbox.flush(is_in_the_way).await.map_err(|error| Closed::of_client(&error, Reason::Protocol))
     }
 
@@ -96,9 +105,10 @@ impl<'a> Responses<'a> {
             };
             let forwarded = match owed {
                 None => return Ok(()),
-                Some(Owed::Refusal(segments)) => {
-                    self.outbox.push(segments, None);
+                Some(Owed::Refusal { segments, memory, answered }) => {
+                    self.outbox.push(segments, memory);
                     self.flush().await?;
+                    resume(answered);
                     continue;
                 }
                 Some(Owed::Response(forwarded)) => forwarded,
@@ -151,7 +161,7 @@ impl<'a> Responses<'a> {
                 return Err(Closed::by_switch());
             }
         }
-        if is_held {
+        if is_held && reply.has_ended_transaction {
             Box::pin(self.wait_at_gate(|gate, _| gate.lets_transactions_begin(term).then_some(()))).await?;
         }
         self.outbox.push(reply.segments, memory);
@@ -161,10 +171,7 @@ impl<'a> Responses<'a> {
                 "the broker has refused a producer's first batch since the switch",
             ));
         }
-        if let Some(answered) = answered {
-            // The other loop may have stopped.
-            let _ = answered.send(());
-        }
+        resume(answered);
         Ok(())
     }
 

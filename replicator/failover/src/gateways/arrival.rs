@@ -12,6 +12,9 @@ use crate::Offsets;
 /// A consumer that has been idle across more failovers than this is not told of the earlier ones.
 const REMEMBERED_FAILOVERS: usize = 2;
 
+/// By the producer id that clients have: the epoch and the last sequence that the old cluster has written.
+type LastSequences = BTreeMap<i64, (i16, i32)>;
+
 /// The start of one term.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -23,6 +26,12 @@ pub struct Arrival {
     pub with_other_offsets: BTreeSet<String>,
     /// The last failovers, the oldest first.
     pub cuts: Vec<Cuts>,
+    /// The last term at whose end no clients were carried across. Their ids may have stayed unused ever since.
+    pub last_uncarried: Option<Term>,
+    /// By topic and partition.
+    sequences: BTreeMap<String, BTreeMap<i32, LastSequences>>,
+    /// When those were read.
+    pub sequences_at_ms: i64,
     /// By transactional id.
     pub transactions: BTreeMap<String, CarriedTransaction>,
     /// The timeouts of the transactional ids that were not carried across.
@@ -69,6 +78,8 @@ pub struct CarriedTransaction {
     pub real: Producer,
     /// Whether its last transaction was committed, if it has ended one with these ids.
     pub last_committed: Option<bool>,
+    /// The ids with which it has sent that EndTxn, if ending a transaction raises the epoch.
+    pub ended_with: Producer,
     /// By topic and partition: how many sequences it had used. The new cluster expects it to begin at 0.
     pub sequences: BTreeMap<String, BTreeMap<i32, i32>>,
 }
@@ -92,7 +103,36 @@ impl Arrival {
             };
             (name.clone(), TopicIds { shown, real })
         });
-        Self { topics: topics.collect(), cuts: self.cuts.clone(), ..Self::default() }
+        Self {
+            topics: topics.collect(),
+            cuts: self.cuts.clone(),
+            last_uncarried: self.last_uncarried,
+            ..Self::default()
+        }
+    }
+
+    /// Notes the last sequence that a producer has written at the cluster of the `term` that ends.
+    pub fn note_sequence(
+        &mut self,
+        term: Term,
+        (id, epoch): Producer,
+        (topic, partition): &crate::Place,
+        last: i32,
+    ) {
+        if let Some(shown) = term.producer_behind(id) {
+            self.sequences
+                .entry(topic.clone())
+                .or_default()
+                .entry(*partition)
+                .or_default()
+                .insert(shown, (epoch, last));
+        }
+    }
+
+    /// That sequence for a client's producer, if it is known.
+    pub fn last_sequence(&self, (id, epoch): Producer, topic: &str, partition: i32) -> Option<i32> {
+        let (written_in, last) = self.sequences.get(topic)?.get(&partition)?.get(&id)?;
+        (*written_in == epoch).then_some(*last)
     }
 
     /// Notes that a failover ends the term `after` where the copies of the partitions end.
@@ -120,12 +160,15 @@ impl Arrival {
         last_committed: Option<bool>,
         sequences: impl IntoIterator<Item = (crate::Place, i32)>,
     ) -> Option<CarriedTransaction> {
-        let mut carried = match self.transactions.get(id).filter(|entry| entry.real == old) {
+        let known_as = |ids: Producer| self.transactions.get(id).filter(|entry| entry.real == ids);
+        let mut carried = match known_as(old) {
             Some(entry) => entry.clone(),
-            None => CarriedTransaction {
-                shown: (term.show_producer(old.0)?, old.1),
-                ..CarriedTransaction::default()
-            },
+            None => {
+                let (shown, epoch_before) = (term.show_producer(old.0)?, old.1.wrapping_sub(1));
+                let ended_with =
+                    known_as((old.0, epoch_before)).map_or((shown, epoch_before), |entry| entry.shown);
+                CarriedTransaction { shown: (shown, old.1), ended_with, ..CarriedTransaction::default() }
+            }
         };
         (carried.real, carried.last_committed) = (real, last_committed.or(carried.last_committed));
         for ((topic, partition), last) in sequences {
@@ -220,13 +263,14 @@ mod tests {
             west.carry_transaction(("t", Term::new(1)), ((50, 0), (7, 4)), None, used(4)).expect("an entry");
         assert_eq!((back.shown, back.real, back.last_committed), ((7, 3), (7, 4), Some(true)));
         assert_eq!((back.real_sequence("orders", 0, 15), back.real_sequence("orders", 1, 0)), (0, 0));
-        // A successor has fenced it at the second cluster.
-        let successor =
+        // With version 5 of EndTxn, its first commit at the second cluster has given it that cluster's ids.
+        let renewed =
             west.carry_transaction(("t", Term::new(1)), ((50, 1), (7, 4)), None, []).expect("an entry");
         assert_eq!(
-            (Term::of_producer(successor.shown.0), successor.shown.1, successor.sequences.len()),
+            (Term::of_producer(renewed.shown.0), renewed.shown.1, renewed.sequences.len()),
             (Some(Term::new(1)), 1, 0)
         );
+        assert_eq!(renewed.ended_with, (7, 3));
     }
 
     #[test]

@@ -124,6 +124,15 @@ impl Term {
         }
     }
 
+    /// The inverse of [`Self::real_producer`]. `None` if no client of the gateway has written with that id in this term.
+    pub(super) fn producer_behind(self, real: i64) -> Option<i64> {
+        let issued = real & ((1 << CURRENT_AT) - 1);
+        let shown = if issued >> ID_BITS == 0 { issued } else { MARK | issued };
+        [self.show_producer(real), Some(shown)].into_iter().flatten().find(|shown| {
+            Self::of_producer(*shown).is_some_and(|term| term <= self) && self.real_producer(*shown) == real
+        })
+    }
+
     /// The producer id that the cluster gets for a client's. One of an earlier term becomes an id that the cluster has never seen, so
     /// that it accepts whichever sequence the producer has reached.
     pub fn real_producer(self, shown: i64) -> i64 {
@@ -207,6 +216,7 @@ mod tests {
             let [one, other] = [first, second].map(|term| term.show_producer(id).expect("it fits"));
             prop_assert_eq!((Term::of_producer(one), first.real_producer(one)), (Some(first), id));
             prop_assert_eq!(now.real_producer(one) == now.real_producer(other), first == second);
+            prop_assert_eq!(now.producer_behind(now.real_producer(one)), Some(one));
             // A cluster that clients return to must not continue the sequences of their last stay.
             prop_assert_eq!(now.real_producer(one) == second.real_producer(one), now == second);
         }

@@ -10,8 +10,8 @@ const REMEMBERED_MS: i64 = 3_600_000;
 const TRANSACTION_REMEMBERED_MS: i64 = 7 * 86_400_000;
 /// A later use is noted only after this time, so that the record is seldom written.
 const PRECISION_MS: i64 = 10 * 60_000;
-/// The record has to fit into one batch.
-const MOST_BYTES: usize = 700_000;
+/// For each kind of name. The record has to fit into one batch.
+const MOST_BYTES: usize = 200_000;
 /// What each name takes beside its own bytes.
 const ENTRY_BYTES: usize = 70;
 
@@ -63,7 +63,7 @@ pub struct Usage {
     /// By alias. An instance that starts while the standby is down learns here what that cluster supports.
     pub offers: BTreeMap<String, Offer>,
     #[serde(skip)]
-    bytes: usize,
+    bytes: [usize; 4],
 }
 
 impl Offer {
@@ -121,7 +121,21 @@ impl Usage {
             };
             return std::mem::replace(known, merged) != merged;
         }
-        if self.bytes + size_of_entry(&name) > MOST_BYTES {
+        while self.bytes[kind] + size_of_entry(&name) > MOST_BYTES {
+            // Some applications take a new transactional id at each start or checkpoint, so those that have long been idle give way.
+            let names = &mut self.kinds()[kind].0;
+            if let Some((oldest, used)) = names.iter().min_by_key(|(_, used)| used.at_ms)
+                && new.at_ms.saturating_sub(used.at_ms) >= REMEMBERED_MS
+            {
+                let oldest = oldest.clone();
+                names.remove(&oldest);
+                self.bytes[kind] -= size_of_entry(&oldest);
+                continue;
+            }
+            if self.kinds()[kind].0.values().any(|used| used.at_ms.saturating_sub(new.at_ms) >= REMEMBERED_MS)
+            {
+                return false;
+            }
             let is_news =
                 self.overflowed_at_ms.is_none_or(|at_ms| new.at_ms.saturating_sub(at_ms) >= PRECISION_MS);
             if is_news {
@@ -129,7 +143,7 @@ impl Usage {
             }
             return is_news;
         }
-        self.bytes += size_of_entry(&name);
+        self.bytes[kind] += size_of_entry(&name);
         self.kinds()[kind].0.insert(name, new);
         true
     }
@@ -150,12 +164,10 @@ impl Usage {
 
     /// Forgets what no longer counts.
     pub fn expire(&mut self, now_ms: i64) {
-        let mut bytes = 0;
-        for (names, remembered_ms) in self.kinds() {
+        self.bytes = self.kinds().map(|(names, remembered_ms)| {
             names.retain(|_, used| now_ms.saturating_sub(used.at_ms) < remembered_ms);
-            bytes += names.keys().map(|name| size_of_entry(name)).sum::<usize>();
-        }
-        self.bytes = bytes;
+            names.keys().map(|name| size_of_entry(name)).sum()
+        });
         self.overflowed_at_ms.take_if(|at_ms| now_ms.saturating_sub(*at_ms) >= REMEMBERED_MS);
     }
 }
@@ -168,6 +180,8 @@ fn size_of_entry(name: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const NOW: i64 = 1_800_000_000_000;
 
     #[test]
     fn a_repeated_use_changes_the_record_only_seldom_and_keeps_the_timeouts() {
@@ -193,11 +207,23 @@ mod tests {
     #[test]
     fn a_full_record_fits_into_a_batch_and_says_that_it_is_full() {
         let mut usage = Usage::default();
-        for number in 0..20_000 {
-            usage
-                .note(Used::Group(format!("\u{1}\"{number}"), Some((i32::MAX, i32::MAX))), 1_800_000_000_000);
+        for name in (0..3_000).map(|number| format!("\u{1}\"{number}")) {
+            usage.note(Used::Group(name.clone(), Some((i32::MAX, i32::MAX))), NOW);
+            usage.note(Used::TransactionalId(name.clone(), Some(i32::MAX)), NOW);
+            usage.note(Used::ScramUser(name.clone()), NOW);
+            usage.note(Used::Topic(name), NOW);
         }
-        assert_eq!(usage.overflowed_at_ms, Some(1_800_000_000_000));
+        assert_eq!(usage.overflowed_at_ms, Some(NOW));
         assert!(serde_json::to_string(&usage).expect("JSON").len() < 900_000);
+    }
+
+    #[test]
+    fn idle_transactional_ids_give_way_to_new_ones() {
+        let mut usage = Usage::default();
+        for minute in 0..4_000 {
+            usage.note(Used::TransactionalId(format!("sink-{minute}"), None), NOW + minute * 60_000);
+        }
+        let has = |id| usage.transactional_ids.contains_key(id);
+        assert_eq!((usage.overflowed_at_ms, has("sink-0"), has("sink-3999")), (None, false, true));
     }
 }

@@ -32,7 +32,7 @@ fn samples() -> Vec<(Bytes, Bytes)> {
     let mut samples = Samples::default();
     visit_requests(&mut samples);
     samples.add(&MetadataRequest { topics: Some(Vec::new()), ..Default::default() }, &metadata());
-    samples.add(&produce(None, (7, 0), 40), &produced(ErrorCode::NONE));
+    samples.add(&produce(None, (8, 0), 40), &produced(ErrorCode::NONE));
     samples.add(&produce(Some("payments"), (7, 3), 12), &produced(ErrorCode::NONE));
     samples.add(&fetch(4), &fetched("orders", ErrorCode::NONE, batch((7, 0), 0, false).bytes().repeat(3)));
     samples.add(
@@ -60,6 +60,7 @@ fn play(request: Bytes, response: Bytes) -> bool {
     let mut session = session();
     let Ok(incoming) = session.read(request) else { return false };
     session.on_switch(&incoming).as_deref().map(without_length);
+    drop(session.on_arrival(&incoming, 0));
     match session.on_request(&incoming) {
         Ok(Action::Forward(segments, Some(expected))) => {
             without_length(&segments);

@@ -1,18 +1,20 @@
 //! Steps that wait for the copy: until a side is quiet, until all of it is copied.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_client::IsolationLevel;
+use futures_util::future::try_join_all;
+use strait_client::{ClientError, IsolationLevel};
 use strait_failover::operation::{Direction, Operation};
 use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::cluster_id::stored_id;
+use strait_replicator_flow::flow::same_offsets::leader_ends;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, counted, unchanged};
-use super::progress::{Leg, Offsets, named};
+use super::progress::{Leg, Offsets, Place, named};
 use super::retention;
 use super::steps::Steps;
 use crate::failover::verification::Verifications;
@@ -41,6 +43,9 @@ impl Steps {
             self.group_progress.is_reading(&reader);
         }
         watched?;
+        if operation.has_gateways {
+            check_replicated(&leg, &before).await?;
+        }
         let committed = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
         let open: Offsets = before
             .iter()
@@ -200,6 +205,26 @@ async fn watch_ends(leg: &Leg, topics: &[String], before: &Offsets, quiet: Durat
         }
     }
     Ok(())
+}
+
+/// Fails while a leader has records above its high watermark. With `acks=1` it has acknowledged them, but no flow can read them yet.
+async fn check_replicated(leg: &Leg, high_watermarks: &Offsets) -> Result<(), NotDone> {
+    let (metadata, mut by_leader) = (leg.source.metadata().await, BTreeMap::<i32, Vec<Place>>::new());
+    for place in high_watermarks.keys() {
+        let partition = metadata.topics.get(&place.0).and_then(|topic| topic.partitions.get(&place.1));
+        by_leader.entry(partition.map_or(-1, |partition| partition.leader)).or_default().push(place.clone());
+    }
+    let asked = by_leader.into_iter().map(async |(leader, places)| {
+        Ok::<_, ClientError>(leader_ends(&leg.source.connection_to(leader).await?, &places)?.await?)
+    });
+    let ends = try_join_all(asked).await.map_err(|error| NotDone::at_cluster(&leg.flow.source, &error))?;
+    match ends.into_iter().flatten().find(|(place, end)| end.as_ref().ok() != high_watermarks.get(place)) {
+        Some(((topic, partition), _)) => Err(NotDone::not_yet(format!(
+            "the followers of {topic}-{partition} at {} do not have all its records",
+            leg.flow.source
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// The reverse flow never adds partitions to an original topic, because that changes the partition of each key.

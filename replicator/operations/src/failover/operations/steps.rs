@@ -15,7 +15,7 @@ use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
-use super::gateways::{Carrying, Roll};
+use super::gateways::{Roll, Seating};
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
@@ -53,7 +53,7 @@ pub(super) struct Steps {
     pub(super) offset_maps: OffsetMaps,
     pub(super) unmapped_offsets: UnmappedOffsets,
     pub(super) roll: Roll,
-    pub(super) carrying: Carrying,
+    pub(super) seating: Seating,
 }
 
 impl Steps {
@@ -75,7 +75,7 @@ impl Steps {
             offset_maps: OffsetMaps::default(),
             unmapped_offsets: UnmappedOffsets::default(),
             roll: Roll::default(),
-            carrying: Carrying::default(),
+            seating: Seating::default(),
         }
     }
 

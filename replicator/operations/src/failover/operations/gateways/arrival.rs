@@ -22,9 +22,8 @@ pub(super) async fn describe(
     directives: &Directives<'_>,
     is_cut: bool,
 ) -> Result<Arrival, NotDone> {
-    let (board, directive) = (directives.board(), directives.newest()?);
-    let (before, usage) =
-        (board.arrival(directive.arrival.as_ref()).map_err(NotDone::lasting)?, board.usage(unix_ms()));
+    let (term, before, usage) =
+        (directives.newest()?.term, directives.last_arrival()?, directives.board().usage(unix_ms()));
     let (cluster, alias, flow) = (steps.cluster(side).await?, steps.alias(side)?, steps.configured_flow()?);
     let incoming = if side == Side::Target { flow.id() } else { flow.reversed().id() };
     let source_ids: BTreeMap<_, _> = {
@@ -51,10 +50,10 @@ pub(super) async fn describe(
     }
     let timeouts = usage.transactional_ids.into_iter().filter_map(|(id, used)| Some((id, used.timeout_ms?)));
     arrival.transaction_timeouts = timeouts.collect();
+    arrival.last_uncarried = Some(term);
     if is_cut {
         let ends = available_ends(&cluster, &alias, &Vec::from_iter(arrival.topics.keys().cloned())).await?;
-        arrival
-            .cut(directive.term, ends.into_iter().filter_map(|(place, end)| Some((place, end?))).collect());
+        arrival.cut(term, ends.into_iter().filter_map(|(place, end)| Some((place, end?))).collect());
     }
     Ok(arrival)
 }

@@ -46,6 +46,11 @@ impl<'a> Directives<'a> {
             .ok_or_else(|| NotDone::not_yet("neither cluster has a record of the gateway"))
     }
 
+    /// The arrival with which the present term began.
+    pub(super) fn last_arrival(&self) -> Result<Arrival, NotDone> {
+        self.board().arrival(self.newest()?.arrival.as_ref()).map_err(NotDone::lasting)
+    }
+
     fn other(&self, alias: &str) -> &str {
         if alias == self.flow.source { &self.flow.target } else { &self.flow.source }
     }

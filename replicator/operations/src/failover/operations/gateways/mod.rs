@@ -2,20 +2,21 @@
 
 // Describes the start of a term.
 mod arrival;
-// Carries producers and groups across, beside the other steps.
-mod carry;
+// Carries groups across, beside the other steps.
+mod seating;
 // Writes directives, and waits until they are obeyed.
 mod directives;
 // The members of groups at either side.
 mod members;
 // Members that stand in for those of a group.
 mod seats;
-// The transactional producers of the gateway's clients.
-mod transactions;
+// The producers among the gateway's clients.
+mod producers;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use strait_client::Cluster;
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways::{Directive, Phase, Usage};
 use strait_failover::operation::{Operation, OperationKind, Side};
@@ -25,8 +26,8 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
-pub(super) use carry::Carrying;
 pub(super) use directives::{Directives, Roll};
+pub(super) use seating::Seating;
 
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::listed;
@@ -88,7 +89,7 @@ impl<'a> GatewaySteps<'a> {
     pub(super) async fn prepare(&self) -> Tried {
         self.direct_all(Phase::Preparing).await?;
         let (usage, flow) = (self.usage(), self.outgoing_flow()?);
-        let (old, new) = (self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?);
+        let (old, new) = self.clusters().await?;
         // Readiness may not have seen the topics that clients have only just begun to use.
         let metadata = old.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
         let unfit =
@@ -98,7 +99,7 @@ impl<'a> GatewaySteps<'a> {
         }
         for (cluster, side) in [(&old, self.left), (&new, self.left.other())] {
             let alias = self.steps.alias(side)?;
-            transactions::check_access(cluster, &alias, &usage).await?;
+            producers::check_access(cluster, &alias, &usage).await?;
         }
         // This also starts the group coordinators of a cluster that has never had a group.
         members::of(&new, &synced_groups(&flow, &usage).0)
@@ -117,7 +118,7 @@ impl<'a> GatewaySteps<'a> {
     pub(super) async fn hold(&self) -> Tried {
         let (old, alias) = (self.steps.cluster(self.left).await?, self.steps.alias(self.left)?);
         let open = async || {
-            transactions::open(&old, &self.usage()).await.map_err(|error| NotDone::at_cluster(&alias, &error))
+            producers::open(&old, &self.usage()).await.map_err(|error| NotDone::at_cluster(&alias, &error))
         };
         let still_open =
             |ids: &[String]| NotDone::not_yet(format!("transactions are open at {alias}: {}", listed(ids)));
@@ -141,7 +142,7 @@ impl<'a> GatewaySteps<'a> {
         if !ids.is_empty() {
             return Err(still_open(&ids));
         }
-        self.start_carrying().await?;
+        self.start_seating().await?;
         changed("the gateway holds all writes, and none of its clients has an open transaction")
     }
 
@@ -162,13 +163,20 @@ impl<'a> GatewaySteps<'a> {
         }
     }
 
-    async fn start_carrying(&self) -> Result<(), NotDone> {
-        let (directive, board) = (self.directives.newest()?, self.directives.board());
-        let before = board.arrival(directive.arrival.as_ref()).map_err(NotDone::lasting)?;
-        let clusters = (self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?);
+    /// The clusters that clients leave and reach.
+    async fn clusters(&self) -> Result<(Cluster, Cluster), NotDone> {
+        Ok((self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?))
+    }
+
+    async fn start_seating(&self) -> Result<(), NotDone> {
         self.steps
-            .carrying
-            .start(clusters, self.outgoing_flow()?, self.usage(), (directive.term, before))
+            .seating
+            .start(
+                self.clusters().await?,
+                self.outgoing_flow()?,
+                self.usage(),
+                self.directives.last_arrival()?,
+            )
             .await;
         Ok(())
     }
@@ -184,11 +192,20 @@ impl<'a> GatewaySteps<'a> {
         let mut arrival =
             arrival::describe(self.steps, self.left.other(), &self.directives, !is_planned).await?;
         if is_planned {
-            self.start_carrying().await?;
-            let carried = self.steps.carrying.result().await?;
-            carried.notes.iter().for_each(|note| findings.note(note.clone()));
-            (arrival.transactions, arrival.seats, arrival.rejoining_clients) =
-                (carried.transactions, carried.seats, carried.rejoining_clients);
+            self.start_seating().await?;
+            let ((old, new), before) = (self.clusters().await?, self.directives.last_arrival()?);
+            producers::carry(
+                (&old, &new),
+                (&self.outgoing_flow()?, &self.usage()),
+                (directive.term, &before),
+                &mut arrival,
+            )
+            .await
+            .map_err(NotDone::not_yet)?;
+            let seated = self.steps.seating.result().await?;
+            seated.notes.into_iter().for_each(|note| findings.note(note));
+            (arrival.seats, arrival.rejoining_clients, arrival.last_uncarried) =
+                (seated.seats, seated.rejoining_clients, before.last_uncarried);
             arrival.moved_groups =
                 self.move_groups(&arrival.seats.keys().cloned().collect(), findings).await?;
         }
@@ -284,7 +301,7 @@ impl<'a> GatewaySteps<'a> {
 
     pub(super) async fn release(&self) -> Tried {
         let directive = self.next_directive(Phase::Serving)?;
-        self.steps.carrying.cancel().await;
+        self.steps.seating.cancel().await;
         self.directives.give(&directive, &directive.cluster).await?;
         if self.steps.alias(self.left)? == directive.cluster {
             self.remove_members(self.left.other()).await;

@@ -1,11 +1,12 @@
-//! The transactional producers of a gateway's clients: whether they have open transactions, and their places at the other cluster.
+//! The producers among a gateway's clients: whether they have open transactions, and how they continue at the other cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::{ClientError, Cluster, ErrorCode, TransactionCoordinator, TransactionDescription};
-use strait_failover::gateways::{Arrival, CarriedTransaction, Producer, Term, Usage};
+use strait_failover::gateways::{Arrival, Producer, Term, Usage};
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
 use crate::failover::gateway::unfit_topics;
@@ -14,6 +15,8 @@ use crate::failover::operations::progress::{Place, places_of};
 
 /// The number of transactional ids that are asked about at a time.
 const AT_ONCE: usize = 64;
+/// Clients wait while these are stored and read, and each takes about 30 bytes.
+const MOST_SEQUENCES: usize = 50_000;
 /// The states in which a transactional id has no open transaction, and all its markers are written.
 const ENDED: [&str; 4] = ["Empty", "CompleteCommit", "CompleteAbort", "Dead"];
 
@@ -59,19 +62,27 @@ async fn describe_all(
     Ok(described.into_iter().flatten().collect())
 }
 
-/// Gives each transactional id a producer at the new cluster. No transaction may be open at the old one.
+/// Gives each transactional id a producer at the new cluster, and notes how far all producers had come. No transaction may be open at
+/// the old cluster, and all its records must have been copied.
 pub(super) async fn carry(
     (old, new): (&Cluster, &Cluster),
     (flow, usage): (&Flow, &Usage),
     (term, before): (Term, &Arrival),
-) -> Result<BTreeMap<String, CarriedTransaction>, String> {
+    arrival: &mut Arrival,
+) -> Result<(), String> {
     let failed =
         |id: &str, error: ClientError| format!("failed to carry the transactional id {id} across: {error}");
-    let described = describe_all(old, usage).await.map_err(|(id, error)| failed(&id, error))?;
-    if described.is_empty() {
-        return Ok(BTreeMap::new());
-    }
-    let sequences = &last_sequences(old, flow).await?;
+    let described = async { describe_all(old, usage).await.map_err(|(id, error)| failed(&id, error)) };
+    let (described, sequences) = tokio::try_join!(described, last_sequences(old, flow))?;
+    // Short-lived producers can leave very many ids behind. Those that were issued last are the most likely to be running.
+    let all = sequences
+        .iter()
+        .rev()
+        .flat_map(|(producer, places)| places.iter().map(move |(place, last)| (*producer, place, *last)));
+    all.take(MOST_SEQUENCES)
+        .for_each(|(producer, place, last)| arrival.note_sequence(term, producer, place, last));
+    arrival.sequences_at_ms = unix_ms();
+    let sequences = &sequences;
     let carried = described.into_iter().map(
         |(id, TransactionDescription { state, timeout_ms, identity, .. })| async move {
             let timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
@@ -92,7 +103,8 @@ pub(super) async fn carry(
         },
     );
     let carried: Vec<_> = stream::iter(carried).buffer_unordered(AT_ONCE).try_collect().await?;
-    Ok(carried.into_iter().flatten().collect())
+    arrival.transactions = carried.into_iter().flatten().collect();
+    Ok(())
 }
 
 /// The last sequence of each producer in each partition that the flow copies. A producer may have been idle for longer than the gateway

@@ -1,64 +1,57 @@
-//! Carries the transactional producers and the groups of a gateway across.
+//! Carries the groups of a gateway across.
 //!
-//! Nothing about them changes once their writes are held, and Kafka delays the first rebalance of a group by 3 s. So this runs in a task
-//! of its own, while the operation closes the side and waits for the copy.
+//! Their offsets no longer change once their commits are held, and Kafka delays the first rebalance of a group by 3 s. So this runs in a
+//! task of its own, while the operation closes the side and waits for the copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use strait_client::{Cluster, CommittedOffsets};
-use strait_failover::gateways::{Arrival, CarriedTransaction, Seats, Term, Usage};
+use strait_failover::gateways::{Arrival, Seats, Usage};
 use strait_replicator_flow::configuration::Flow;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
 use super::members::{self, Members};
-use super::{seats, transactions};
+use super::seats;
 use crate::failover::gateway::{synced_groups, unfit_topics};
 use crate::failover::operations::outcome::NotDone;
 
 /// Each seat needs a connection while it joins.
 const MOST_SEATS: usize = 2_000;
 
-/// What has been carried across.
+/// What has become of the groups.
 #[derive(Clone, Default)]
-pub(super) struct Carried {
-    pub(super) transactions: BTreeMap<String, CarriedTransaction>,
+pub(super) struct Seated {
     pub(super) seats: BTreeMap<String, Seats>,
     pub(super) rejoining_clients: BTreeSet<String>,
     /// For the report: the groups that rebalance, and why.
     pub(super) notes: Vec<String>,
 }
 
-type Task = JoinSet<Result<Carried, String>>;
+type Task = JoinSet<Result<Seated, String>>;
 
 /// The task, or its result. Dropping it ends the task.
 #[derive(Default)]
-pub(in crate::failover::operations) struct Carrying(Mutex<(Task, Option<Carried>)>);
+pub(in crate::failover::operations) struct Seating(Mutex<(Task, Option<Seated>)>);
 
-impl Carrying {
+impl Seating {
     /// Starts the task, unless it is running or has succeeded. `before` is the arrival of the term that ends.
     pub(super) async fn start(
         &self,
         (old, new): (Cluster, Cluster),
         flow: Flow,
         usage: Usage,
-        (term, before): (Term, Arrival),
+        before: Arrival,
     ) {
         let (task, result) = &mut *self.0.lock().await;
         if !task.is_empty() || result.is_some() {
             return;
         }
-        task.spawn_local(async move {
-            let (groups, transactions) = tokio::try_join!(
-                carry_groups((&old, &new), &flow, &usage, &before),
-                transactions::carry((&old, &new), (&flow, &usage), (term, &before))
-            )?;
-            Ok(Carried { transactions, ..groups })
-        });
+        task.spawn_local(async move { carry_groups((&old, &new), &flow, &usage, &before).await });
     }
 
-    pub(super) async fn result(&self) -> Result<Carried, NotDone> {
+    pub(super) async fn result(&self) -> Result<Seated, NotDone> {
         let (task, result) = &mut *self.0.lock().await;
         if let Some(ended) = task.join_next().await {
             *result = Some(ended.map_err(NotDone::not_yet)?.map_err(NotDone::not_yet)?);
@@ -77,7 +70,7 @@ async fn carry_groups(
     flow: &Flow,
     usage: &Usage,
     before: &Arrival,
-) -> Result<Carried, String> {
+) -> Result<Seated, String> {
     let (ids, _) = synced_groups(flow, usage);
     let (groups, offsets, ()) =
         tokio::try_join!(members::of(old, &ids), old.committed_offsets(&ids), members::remove(new, &ids))
@@ -109,7 +102,7 @@ async fn carry_groups(
         }
     });
     let (seated, mut carried, mut failed) =
-        (join_all(Vec::from_iter(seated)).await, Carried::default(), Vec::new());
+        (join_all(Vec::from_iter(seated)).await, Seated::default(), Vec::new());
     for ((id, members), seated) in groups.iter().zip(seated) {
         match seated {
             Ok(seats) => drop(carried.seats.insert(id.clone(), seats)),
@@ -121,6 +114,10 @@ async fn carry_groups(
                 failed.push(id.clone());
             }
         }
+    }
+    // Many applications keep their library's default client id, and a seated member must not wait because of another one.
+    for (_, members) in groups.iter().filter(|(id, _)| carried.seats.contains_key(*id)) {
+        members.client_ids().iter().for_each(|id| _ = carried.rejoining_clients.remove(id));
     }
     members::remove(new, &failed).await.map_err(|error| error.to_string())?;
     Ok(carried)
