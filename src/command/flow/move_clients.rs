@@ -135,20 +135,29 @@ fn only_flow(answer: &Value, to: &str) -> Result<String, Failure> {
 struct Instructions {
     is_open: bool,
     has_offsets: bool,
+    has_gateway: bool,
 }
 
 impl Instructions {
     fn after(&mut self, step: &Value, to: &str) -> Vec<String> {
         let mut lines = Vec::new();
+        let others = if self.has_gateway { " that do not use the gateway" } else { "" };
         match text(step, "step") {
+            "hold_gateways" => {
+                self.has_gateway = true;
+                return lines;
+            }
+            "switch_gateways" => return vec![format!("The gateway now leads its clients to {to}.")],
             "open_target" | "open_source" => {
                 self.is_open = true;
-                lines.push(format!("Move producers to {to} now."));
+                lines.push(format!("Move producers{others} to {to} now."));
             }
             "commit_groups" | "sync_groups" | "sync_groups_back" => self.has_offsets = true,
             _ => return lines,
         }
-        lines.extend((self.is_open && self.has_offsets).then(|| format!("Move consumers to {to} now.")));
+        lines.extend(
+            (self.is_open && self.has_offsets).then(|| format!("Move consumers{others} to {to} now.")),
+        );
         lines
     }
 }
@@ -166,6 +175,19 @@ mod tests {
             let lines = steps.map(|step| instructions.after(&json!({ "step": step }), "west")).concat();
             assert_eq!(lines, ["Move producers to west now.", "Move consumers to west now."]);
         }
+    }
+
+    #[test]
+    fn nobody_is_told_to_move_the_clients_of_a_gateway() {
+        let mut instructions = Instructions::default();
+        let steps = ["hold_gateways", "commit_groups", "carry_clients", "open_target", "switch_gateways"];
+        let lines = steps.map(|step| instructions.after(&json!({ "step": step }), "west")).concat();
+        let expected = [
+            "Move producers that do not use the gateway to west now.",
+            "Move consumers that do not use the gateway to west now.",
+            "The gateway now leads its clients to west.",
+        ];
+        assert_eq!(lines, expected);
     }
 
     #[test]
