@@ -14,6 +14,7 @@ from waiting import Failure
 # Those that spoil the applications or stop a cluster come late, so that the others can share them.
 CHECKS: dict[str, Callable[[Suite], Result]] = {
     "direct": switches.without_gateway,
+    "restart": switches.restart_without_gateway,
     "1": switches.libraries_cross_switches,
     "2": switches.switches_are_invisible,
     "3": switches.kip848_members_return,

@@ -157,6 +157,14 @@ class Cluster:
     def kill(self) -> None:
         at_once(partial(self.peer, "kill"), self.brokers)
 
+    def elect_preferred_leaders(self) -> None:
+        def have_returned() -> bool:
+            self.call("ElectLeaders", 2, {"ElectionType": 0, "TopicPartitions": None, "TimeoutMs": 10_000})
+            partitions = [partition for topic in self.topics().values() for partition in topic["Partitions"]]
+            return all(partition["LeaderId"] == partition["ReplicaNodes"][0] for partition in partitions)
+
+        until(f"the preferred leaders of {self.name}", have_returned, interval=1)
+
     def is_up(self) -> bool:
         return is_listening(self.port())
 

@@ -34,6 +34,24 @@ def without_gateway(suite: Suite) -> Result:
     return Result(f"{audit.figures()}, Streams counted {counted}", problems)
 
 
+def restart_without_gateway(suite: Suite) -> Result:
+    """A library that fails here cannot follow a change of its leaders and coordinators, which every switch is."""
+    suite.discard()
+    suite.set_up_clusters()
+    east = suite.stage.east
+    since = suite.start_applications(east.port("SASL"))
+    for _ in range(suite.switches):
+        east.peer("stop", east.brokers[1])
+        suite.workload.note_progress()
+        east.start()
+        east.elect_preferred_leaders()
+        suite.workload.note_progress()
+    audit = Audit(suite.workload, east, since)
+    suite.discard()
+    problems = audit.problems(*DAMAGE, *DISTURBANCE, "aborted", "rebalance")
+    return Result(f"{suite.switches} restarts, {audit.figures()}", problems)
+
+
 def transactional_producer(stage: Stage, name: str) -> Any:
     login = {"sasl.mechanism": "SCRAM-SHA-256", "sasl.username": "app", "sasl.password": "app-secret"}
     tls = {"security.protocol": "SASL_SSL", "ssl.ca.location": stage.file("ca.pem")}
