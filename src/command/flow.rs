@@ -14,6 +14,8 @@ mod effect;
 pub(crate) mod failover;
 // Some of a flow's partitions.
 mod filter;
+// The instances of its gateway.
+mod gateway;
 // How fast a flow may read.
 mod limit;
 // `strait move`.

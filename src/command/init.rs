@@ -37,6 +37,9 @@ pub(crate) struct Arguments {
     /// Give topics the same names on the target as on the source, without the source cluster's alias as a prefix.
     #[arg(long)]
     keep_names: bool,
+    /// Prepare for a gateway, which moves running clients between the clusters, at this address. Topics then keep their names and offsets.
+    #[arg(long, value_name = "HOST:PORT", value_parser = questions::gateway_address)]
+    gateway: Option<String>,
     /// Address of the console, the REST API and the metrics. Default: 127.0.0.1:8080.
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddr>,
@@ -63,6 +66,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         import::toml(&tables)
     );
     text.extend(arguments.listen.map(|address| format!("\n[http]\nlisten = '{address}'\n")));
+    let gateway = tables["gateway"].get("listen");
+    text.extend(gateway.map(|address| format!("\n[gateway]\nlisten = {address}\n")));
     File::create_new(file)
         .and_then(|mut new| new.write_all(text.as_bytes()))
         .map_err(|error| load::wrong(file, &error.to_string()))?;
@@ -76,11 +81,18 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Ok(()) => format!("Start the copy with `strait replicate --config {}`.", file.display()),
         Err(_) => format!("Fix the problems, then run `strait check {}`.", file.display()),
     });
+    if let Some(address) = gateway.and_then(Value::as_str).filter(|_| checked.is_ok()) {
+        let file = file.display();
+        output::tell(&format!(
+            "Then start `strait gateway --config {file}`, and connect clients to {address}."
+        ));
+    }
     checked
 }
 
 fn tables(arguments: &Arguments) -> Result<Value, Failure> {
     let (mut topics, mut keeps_names) = (arguments.topics.clone(), arguments.keep_names);
+    let mut gateway = arguments.gateway.clone();
     let [(source, of_source), (target, of_target)] = match (&arguments.source, &arguments.target) {
         (Some(source), Some(target)) => [source, target]
             .map(|(alias, address)| (alias.clone(), json!({ "bootstrap": questions::addresses(address) }))),
@@ -90,7 +102,9 @@ fn tables(arguments: &Arguments) -> Result<Value, Failure> {
             if topics.is_empty() {
                 topics = questions::topics()?;
             }
-            keeps_names = keeps_names || questions::keeps_names(&source.0)?;
+            if !keeps_names && gateway.is_none() {
+                (keeps_names, gateway) = questions::names_and_gateway(&source.0)?;
+            }
             [source, target]
         }
     };
@@ -98,10 +112,15 @@ fn tables(arguments: &Arguments) -> Result<Value, Failure> {
         topics.push(".*".to_owned());
     }
     let mut flow = json!({ "source": source, "target": target, "topics": topics });
-    if keeps_names {
+    if keeps_names || gateway.is_some() {
         flow["rename"] = "identity".into();
     }
-    Ok(json!({ "clusters": { source: of_source, target: of_target }, "flows": [flow] }))
+    let mut tables = json!({ "clusters": { source: of_source, target: of_target }, "flows": [flow] });
+    if let Some(address) = gateway {
+        tables["flows"][0]["offsets"] = "same".into();
+        tables["gateway"] = json!({ "listen": address });
+    }
+    Ok(tables)
 }
 
 fn cluster(text: &str) -> Result<(String, String), String> {

@@ -65,6 +65,7 @@ READING = [
     Call("list_workers", until=has_rows("workers")),
     Call("get_rpo"),
     Call("get_active"),
+    Call("get_gateway", until=has_rows("instances")),
     Call("evaluate_readiness", until=has_rows("is_ready")),
     Call("get_readiness"),
     Call("get_protection", until=has_rows("topic_sets")),

@@ -1,13 +1,14 @@
-"""Three clusters and a daemon with a flow, a consumer group, a worker group and tokens."""
+"""Three clusters and a daemon with a flow, a consumer group, a worker group, a gateway and tokens."""
 
 import os
 import re
+import socket
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 STRAIT = os.environ["STRAIT_BIN"]
@@ -26,6 +27,16 @@ def wait(what: Callable[[], str], is_done: Callable[[], object]) -> None:
 def strait(bootstrap: str, *words: str, lines: str = "") -> str:
     command = [STRAIT, *words, "--bootstrap", bootstrap]
     return subprocess.run(command, input=lines, text=True, check=True, capture_output=True, timeout=60).stdout
+
+
+def gateway_port() -> int:
+    """A free port for the gateway, which serves broker 1 two ports above it."""
+    for _ in range(100):
+        with socket.create_server(("127.0.0.1", 0)) as first, suppress(OSError, OverflowError):
+            port = int(first.getsockname()[1])
+            socket.create_server(("127.0.0.1", port + 2)).close()
+            return port
+    sys.exit("found no free ports for the gateway")
 
 
 @contextmanager
@@ -62,10 +73,12 @@ def running() -> Iterator[str]:
             'instance_id = "first"',
             'worker_group = "strait"',
             f'http = {{ listen = "127.0.0.1:0", tokens_file = "{folder / "tokens"}" }}',
+            f'gateway = {{ listen = "127.0.0.1:{gateway_port()}", broker_ids = "1", http_listen = "127.0.0.1:0" }}',
             *(f'clusters.{name}.bootstrap = ["{address}"]' for name, address in clusters.items()),
             '[[flows]]\nsource = "east"\ntarget = "west"\nshards = 1\noperations_need_approval = true\n',
         ]
         (folder / "strait.toml").write_text("\n".join(lines))
+        start("gateway", "the gateway is listening", "gateway", "--config", "strait.toml")
         address = start("daemon", r"http listening address=(\S+)\s", "replicate", "--config", "strait.toml")
 
         # A remote topic without its source can be pruned.

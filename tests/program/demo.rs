@@ -1,9 +1,10 @@
-//! `strait demo` as a person runs it: it ends after its time, one of its processes is killed, and wrong input is reported.
+//! `strait demo` as a person runs it: it ends after its time, one of its processes is killed, its clients are moved, and wrong
+//! input is reported.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::support::demo::{claim_ports, wait_running};
+use crate::support::demo::{Demo, claim_ports, wait_running};
 
 fn demo(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
@@ -47,6 +48,38 @@ fn a_demo_of_one_second_still_syncs_its_group() {
     let ended = demo(folder.path(), &["--for", "1s"]).output().expect("it ends");
     assert_eq!(ended.status.code(), Some(0), "{}", said(&ended));
     assert!(said(&ended).contains("group billing is synced"), "{}", said(&ended));
+}
+
+#[test]
+fn running_clients_move_to_west_and_back_without_losing_or_rereading_an_order() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut demo = Demo::with_options(folder.path().to_owned(), &["--gateway"]);
+    let counts = |line: &str| Vec::<u64>::from_iter(line.split(' ').filter_map(|word| word.parse().ok()));
+    // More orders are read at each cluster than had been sent when the clients were first seen there.
+    let work_at = |demo: &Demo, cluster: &str| {
+        let place = format!("clients at {cluster}: ");
+        demo.wait_for_line(|line| line.starts_with(&place));
+        let sent = counts(demo.printed().lines().rfind(|line| line.starts_with(&place)).expect("a line"))[0];
+        demo.wait_for_line(|line| line.starts_with(&place) && counts(line).get(2) > Some(&sent));
+        demo.wait_for("status gateway -o wide", |text| {
+            [&format!("  {cluster}  "), "billing (", "shop ("].iter().all(|part| text.contains(part))
+        });
+    };
+    work_at(&demo, "east");
+    for cluster in ["west", "east"] {
+        demo.wait_for("status readiness --now", |_| true);
+        let (has_moved, said) = demo.command(&format!("move --to {cluster} --yes"));
+        assert!(has_moved, "{said}");
+        work_at(&demo, cluster);
+    }
+    let (has_passed, printed) = (demo.stop(), demo.printed());
+    let summary = printed.lines().find(|line| line.starts_with("orders: ")).expect(&printed);
+    let sent = counts(summary)[0];
+    assert_eq!(
+        summary,
+        format!("orders: {sent} sent, {sent} acknowledged, {sent} read, 0 lost, 0 read twice")
+    );
+    assert!(has_passed, "{printed}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `strait init` with wrong answers.
+//! `strait init` with wrong answers, and with a gateway.
 
 use serde_json::Value;
 
@@ -32,5 +32,27 @@ fn a_wrong_answer_is_asked_again_and_a_password_is_never_written() {
     for part in ["'orders'", "'pay.*'", "'a{1,2}'", "${env:KAFKA_PASSWORD}", "identity", "127.0.0.1:9000"] {
         assert!(file.contains(part), "{part}: {file}");
     }
+    assert!(!file.contains("gateway") && !file.contains("offsets"), "{file}");
     assert!(![file, out, error].concat().contains("S3cret"));
+}
+
+#[test]
+fn a_gateway_gets_equal_names_and_offsets() {
+    let (east, west) = (hang_up(), hang_up());
+    let answers = format!("east\n{east}\n\n\nwest\n{west}\n\n\n\ngateway\n0.0.0.0:9092\nlocalhost:9092\n");
+    let options = format!("init --source east={east} --target west={west} --gateway");
+    for line in ["init", &format!("{options} localhost:9092")] {
+        let terminal = Terminal::new(|_| Value::Null);
+        terminal.expect(
+            &format!("{options} 0.0.0.0:9092"),
+            2,
+            &["a host at which clients can reach the gateway"],
+        );
+        terminal.write("stdin", &answers);
+        terminal.expect(line, 3, &["wrote strait.toml"]);
+        let file = std::fs::read_to_string(terminal.path("strait.toml")).expect("the file").replace('"', "'");
+        for part in ["rename = 'identity'", "offsets = 'same'", "[gateway]\nlisten = 'localhost:9092'"] {
+            assert!(file.contains(part), "{part}: {file}");
+        }
+    }
 }

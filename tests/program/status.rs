@@ -59,3 +59,21 @@ fn a_named_flow_is_judged_alone() {
 fn a_daemon_without_the_model_is_not_called_healthy() {
     with_health(Value::Null).expect("status --check", 3, &["too old", "east--west  running"]);
 }
+
+#[test]
+fn a_gateway_shows_client_ids_as_text_and_a_silent_instance_as_unknown() {
+    let instance = |name: &str, is_silent: bool| {
+        json!({ "name": name, "is_silent": is_silent, "cluster": "east", "reaches": ["east", "west"], "connections": 2,
+            "clients": { "a\u{1b}[2J": 2 } })
+    };
+    let gateway = json!({ "cluster": "east", "phase": "serving", "instances": [instance("one", false), instance("two", true)] });
+    let terminal = Terminal::new(move |_| gateway.clone());
+    let text = terminal.expect("status east--west gateway", 0, &["active cluster is east"]);
+    let rows =
+        Vec::from_iter(text.lines().skip(1).map(|row| Vec::from_iter(row.split_whitespace()).join(" ")));
+    assert_eq!(
+        rows,
+        ["one up east east,west 2 a\\u{1b}[2J (2)", "two silent unknown unknown unknown unknown"]
+    );
+    terminal.expect("status east--west gateway -o jsonl", 0, &["\"connections\":null"]);
+}

@@ -3,8 +3,9 @@
 use crate::pair::tests::{facts, standing};
 use crate::view::{
     Acl, Check, Cluster, Config, Difference, Event, EventKind, Failover, Flow, FlowDetails, FlowError,
-    FlowForm, FormKey, Group, GroupOffset, Input, Loss, NotCopied, Overview, Partition, Point, Readiness,
-    Replay, Report, ReportStep, Session, Setting, Standing, TopicRate, Verification, Worker,
+    FlowForm, FormKey, Gateway, GatewayInstance, Group, GroupOffset, Input, Loss, NotCopied, Overview,
+    Partition, Point, Readiness, Replay, Report, ReportStep, Session, Setting, Standing, TopicRate,
+    Verification, Worker,
 };
 use crate::{Page, Query, Section, clusters, document, flow, form, group, overview, topic, workers};
 
@@ -95,6 +96,17 @@ fn hostile() -> FlowDetails<'static> {
             operations: vec![report.clone()],
             drills: vec![report],
         },
+        gateway: Some(Ok(Gateway {
+            cluster: text(),
+            phase: HOSTILE,
+            instances: vec![GatewayInstance {
+                name: text(),
+                address: text(),
+                cluster: Some(text()),
+                clients: [(text(), 1)].into(),
+                ..GatewayInstance::default()
+            }],
+        })),
         flow: hostile_flow(),
         partitions: vec![partition(HOSTILE), partition("refused")],
         not_copied: vec![NotCopied {
@@ -296,4 +308,36 @@ fn only_a_flow_that_a_person_has_paused_can_be_resumed() {
         let page = flow(&details, Section::Summary, &Query::default(), &session(true));
         assert_eq!(page.contains("Resume"), state == "paused", "{state}");
     }
+}
+
+#[test]
+fn the_summary_shows_only_what_is_known_of_a_gateway() {
+    let summary = |gateway| {
+        let shown = Flow { source: "east", target: "west", ..Flow::default() };
+        let details = FlowDetails { flow: shown, gateway, ..FlowDetails::default() };
+        let page = flow(&details, Section::Summary, &Query::default(), &session(true));
+        page.split_once("<section id=\"gateway\"")
+            .and_then(|(_, rest)| Some(rest.split_once("</section>")?.0.to_owned()))
+    };
+    let with = |is_silent, reaches: &[&str]| {
+        let instance = GatewayInstance {
+            is_silent,
+            cluster: Some("east".to_owned()),
+            reaches: reaches.iter().map(|alias| (*alias).to_owned()).collect(),
+            connections: 5,
+            clients: [("billing".to_owned(), 3)].into(),
+            ..GatewayInstance::default()
+        };
+        summary(Some(Ok(Gateway { instances: vec![instance], ..Gateway::default() }))).expect("the section")
+    };
+    let (up, silent, cut_off) =
+        (with(false, &["east", "west"]), with(true, &["east", "west"]), with(false, &["east"]));
+    assert!(
+        ["state good", "<code>billing</code>: 3", "2 other connections"].iter().all(|part| up.contains(part)),
+        "{up}"
+    );
+    assert!(silent.matches(">unknown<").count() == 3 && !silent.contains("state good"), "{silent}");
+    assert!(cut_off.contains("It cannot reach west.") && !cut_off.contains("state good"), "{cut_off}");
+    assert!(summary(Some(Err("damaged".to_owned()))).is_some_and(|text| text.contains("unknown: damaged")));
+    assert_eq!(summary(None), None);
 }

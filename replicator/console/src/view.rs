@@ -136,6 +136,34 @@ pub struct FlowDetails<'a> {
     pub settings: Option<Vec<Setting>>,
     /// Empty on pages that do not show it.
     pub failover: Failover,
+    /// None if the pair has no gateway, and on pages that do not show it. The error says why its state is not known.
+    pub gateway: Option<Result<Gateway, String>>,
+}
+
+/// The gateway of a pair of clusters.
+#[derive(Clone, Debug, Default)]
+pub struct Gateway {
+    /// The cluster to which the instances are told to forward.
+    pub cluster: String,
+    pub phase: &'static str,
+    pub instances: Vec<GatewayInstance>,
+}
+
+/// One process of a gateway, as it last described itself.
+#[derive(Clone, Debug, Default)]
+pub struct GatewayInstance {
+    pub name: String,
+    pub address: String,
+    pub seen_at_ms: i64,
+    /// The following fields may then be outdated.
+    pub is_silent: bool,
+    /// The cluster to which it forwards.
+    pub cluster: Option<String>,
+    /// The clusters that it can reach.
+    pub reaches: Vec<String>,
+    pub connections: usize,
+    /// The connections of the client ids that have the most.
+    pub clients: BTreeMap<String, usize>,
 }
 
 /// What operations and drills did.

@@ -5,6 +5,8 @@
 
 // The keys of a flow as the fields of a form.
 mod form;
+// The gateway as pages take it.
+mod gateway;
 // The last hour.
 mod history;
 // Operations and drills as pages take them.
@@ -291,6 +293,9 @@ impl Console {
         let partitions = if has_partitions { views::partitions(status, None) } else { Vec::new() };
         let mut details = self.details(status, flows, None, partitions);
         details.settings = values.settings.map(Settings::shown);
+        if section == Section::Summary {
+            details.gateway = gateway::of_flow(failover, &status.id);
+        }
         match section {
             Section::Summary | Section::Events => {
                 let calls = values.calls.events(details.now_ms);

@@ -24,6 +24,8 @@ mod failover;
 mod flow_changes;
 // Flows as a whole.
 mod flows;
+// The gateway's instances and their clients.
+mod gateway;
 // Groups, and syncing them on demand.
 mod groups;
 // Whether the topics are protected.
@@ -202,6 +204,7 @@ fn resources() -> Vec<OpenApiRouter<Sources>> {
         health::routes(),
         readiness::routes(),
         failover::routes(),
+        gateway::routes(),
         verification::routes(),
         drills::routes(),
     ]

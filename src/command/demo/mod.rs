@@ -1,14 +1,17 @@
 //! `strait demo`: two clusters, orders that are written and read in one of them, and a flow that copies them to the
-//! other. Each is a process of its own, so that one can be killed.
+//! other. Each is a process of its own, so that one can be killed. With `--gateway`, `strait move` takes the running clients to the
+//! other cluster.
 
 // The folder: who runs, where.
 mod folder;
 // Orders, and a group that reads them.
 mod orders;
-// Brokers and the replicator.
+// Brokers, the replicator and the gateway.
 mod processes;
 // What is told of them.
 mod report;
+// What the clients have seen.
+mod tally;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -36,6 +39,9 @@ pub(crate) struct Arguments {
     /// Number of sample records (orders) that the demo produces per second.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
+    /// Connect the demo's clients through a gateway, so that `strait move` moves them while they run, and count their records.
+    #[arg(long)]
+    gateway: bool,
     #[command(subcommand)]
     action: Option<Action>,
 }
@@ -44,7 +50,7 @@ pub(crate) struct Arguments {
 enum Action {
     /// Kill a process of the running demo. The demo restarts it after a few seconds.
     Kill {
-        /// The process to kill: east (the source broker), west (the target broker) or strait (the replicator).
+        /// The process to kill: east (the source broker), west (the target broker), strait (the replicator) or gateway.
         name: String,
     },
 }
@@ -72,14 +78,21 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
-    let mut processes = Processes::start(folder).await?;
+    let mut processes = Processes::start(folder, arguments.gateway).await?;
     output::print_line(&head(&processes, folder))?;
-    let orders = orders::start(processes.east(), arguments.rate);
-    let mut report = Report::new(&processes);
+    let orders = orders::start(processes.gateway().unwrap_or(processes.east()), arguments.rate);
+    let clients = arguments.gateway.then(|| orders.run());
+    let mut report = Report::new(&processes, clients.clone());
     let ended = watch(arguments, &mut processes, &mut report).await;
     stop_orders(orders, &mut processes).await?;
     screen::show("")?;
     ended?;
+    if let Some(clients) = clients {
+        processes.stop();
+        let tally = clients.tally();
+        output::print_line(&tally.summary())?;
+        return tally.verdict();
+    }
     let summary = tokio::select! {
         summary = report.settle(&mut processes, SETTLE) => summary?,
         () = stop_requested(None) => bail!("interrupted before the copy was complete"),
@@ -89,7 +102,7 @@ async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
     summary.verdict()
 }
 
-/// The producer and the consumer need east in order to finish, so a killed process still starts again.
+/// The producer and the consumer need their cluster in order to finish, so a killed process still starts again.
 async fn stop_orders(orders: Orders, processes: &mut Processes) -> anyhow::Result<()> {
     let stopped = orders.stop();
     tokio::pin!(stopped);
@@ -103,13 +116,26 @@ async fn stop_orders(orders: Orders, processes: &mut Processes) -> anyhow::Resul
 fn head(processes: &Processes, folder: &Folder) -> String {
     let (east, west, http) = (processes.east(), processes.west(), processes.http());
     let (data, option) = (folder.path().display(), folder.option());
+    if let Some(gateway) = processes.gateway() {
+        return format!(
+            "east    {east}   a cluster of one broker\n\
+             west    {west}   another one\n\
+             gateway {gateway}   the only address that the producer and the consumer know\n\
+             strait  {http}   copies topics and groups to the other cluster\n\
+             data in {data}\n\
+             try `strait move --to west --yes --address {http}`\n\
+             and `strait move --to east --yes --address {http}`\n\
+             then press Ctrl+C for the final count\n"
+        );
+    }
     format!(
         "east   {east}   a cluster of one broker\n\
          west   {west}   another one\n\
          strait {http}   copies topics and groups from east to west\n\
          data in {data}\n\
          try `strait status --address {http}`\n\
-         and `strait demo kill east{option}`\n"
+         and `strait demo kill east{option}`\n\
+         to move running clients to west, start the demo with --gateway\n"
     )
 }
 

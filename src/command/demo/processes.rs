@@ -20,6 +20,10 @@ const LOOK_AGAIN: Duration = Duration::from_millis(20);
 const AWAY: Duration = Duration::from_secs(3);
 /// Ports that are taken where they are free.
 const PORTS: [u16; 3] = [19_092, 19_192, 18_080];
+const GATEWAY_PORT: u16 = 19_292;
+/// The default id of both brokers.
+const BROKER_ID: u16 = 1;
+const PORT_ATTEMPTS: usize = 100;
 
 /// One process and how it is started.
 struct Process {
@@ -37,23 +41,30 @@ pub(super) struct Processes {
 }
 
 impl Processes {
-    /// Starts both brokers and the replicator, and waits until they listen.
-    pub(super) async fn start(folder: &Folder) -> anyhow::Result<Self> {
+    /// Starts both brokers, the replicator and perhaps the gateway, and waits until they listen.
+    pub(super) async fn start(folder: &Folder, has_gateway: bool) -> anyhow::Result<Self> {
         let [east, west, http] = [free_port(PORTS[0])?, free_port(PORTS[1])?, free_port(PORTS[2])?];
+        let gateway = has_gateway.then(|| gateway_address([&east, &west, &http])).transpose()?;
         let path = folder.path();
         let broker = |name: &str, address: &str| {
             let data = path.join(name).display().to_string();
             ["broker", "--data", &data, "--listen", address, "--partitions", "3"].map(str::to_owned).to_vec()
         };
         let config = path.join("strait.toml");
-        std::fs::write(&config, configuration(&east, &west, &http)).context("strait.toml")?;
-        let replicate = ["replicate", "--config", &config.display().to_string()].map(str::to_owned).to_vec();
+        let text = configuration(&east, &west, &http)
+            + &gateway.as_deref().map(gateway_settings).unwrap_or_default();
+        std::fs::write(&config, text).context("strait.toml")?;
+        let configured =
+            |command: &str| [command, "--config", &config.display().to_string()].map(str::to_owned).to_vec();
         let mut started = Self { processes: Vec::new(), folder: path.to_owned() };
         started.add("east", east.clone(), broker("east", &east))?;
         started.add("west", west.clone(), broker("west", &west))?;
-        started.wait_for(2).await?;
-        started.add("strait", http, replicate)?;
-        started.wait_for(3).await?;
+        started.wait_for_all().await?;
+        started.add("strait", http, configured("replicate"))?;
+        if let Some(address) = gateway {
+            started.add("gateway", address, configured("gateway"))?;
+        }
+        started.wait_for_all().await?;
         started.write()?;
         Ok(started)
     }
@@ -65,9 +76,9 @@ impl Processes {
         Ok(())
     }
 
-    async fn wait_for(&mut self, count: usize) -> anyhow::Result<()> {
+    async fn wait_for_all(&mut self) -> anyhow::Result<()> {
         let begun = Instant::now();
-        for process in &mut self.processes[..count] {
+        for process in &mut self.processes {
             while TcpStream::connect(&process.address).is_err() {
                 if let Some(status) = process.child.try_wait()? {
                     bail!("{} ended with {status}, its log is {}", process.name, process.log.display());
@@ -98,6 +109,10 @@ impl Processes {
 
     pub(super) fn west(&self) -> &str {
         self.address("west")
+    }
+
+    pub(super) fn gateway(&self) -> Option<&str> {
+        Some(self.address("gateway")).filter(|address| !address.is_empty())
     }
 
     pub(super) fn http(&self) -> String {
@@ -136,7 +151,7 @@ impl Processes {
         self.processes.iter().map(state).collect::<Vec<_>>().join(", ")
     }
 
-    /// Ends all of them in good order, the replicator first.
+    /// Ends all of them in good order, the brokers last.
     pub(super) fn stop(&mut self) {
         for process in self.processes.iter_mut().rev() {
             let _ = Command::new("kill").arg(process.child.id().to_string()).stderr(Stdio::null()).status();
@@ -177,6 +192,27 @@ fn spawn(arguments: &[String], log: &std::path::Path) -> anyhow::Result<Child> {
 fn free_port(wanted: u16) -> anyhow::Result<String> {
     let listener = TcpListener::bind(("127.0.0.1", wanted)).or_else(|_| TcpListener::bind("127.0.0.1:0"))?;
     Ok(listener.local_addr()?.to_string())
+}
+
+/// A free address whose port for the broker is free too. Nothing listens yet on the addresses that are `taken`.
+fn gateway_address(taken: [&String; 3]) -> anyhow::Result<String> {
+    let listen = |port: u16| {
+        let listener = TcpListener::bind(("127.0.0.1", port)).ok()?;
+        listener.local_addr().ok().filter(|address| !taken.contains(&&address.to_string()))
+    };
+    let with_broker = |port| {
+        listen(port).filter(|found| found.port().checked_add(1 + BROKER_ID).and_then(listen).is_some())
+    };
+    let found = [GATEWAY_PORT].into_iter().chain([0; PORT_ATTEMPTS]).find_map(with_broker);
+    Ok(found.context("found no free ports for the gateway")?.to_string())
+}
+
+/// It continues the flow's table.
+fn gateway_settings(address: &str) -> String {
+    format!(
+        "rename = \"identity\"\noffsets = \"same\"\n\n\
+         [gateway]\nlisten = \"{address}\"\nbroker_ids = \"{BROKER_ID}\"\nhttp_listen = \"127.0.0.1:0\"\n"
+    )
 }
 
 fn configuration(east: &str, west: &str, http: &str) -> String {

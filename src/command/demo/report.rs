@@ -1,15 +1,16 @@
 //! What the replicator and the clusters say of the demo.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use comfy_table::{Table, presets};
 use serde_json::Value;
-use strait_client::{ClientConfig, Cluster, IsolationLevel, ListOffsetsAt};
+use strait_client::ClientConfig;
 use tokio::time::{Instant, sleep};
 
-use super::orders::{GROUP, TOPIC};
+use super::orders::{GROUP, Run, TOPIC, end_offsets};
 use super::processes::Processes;
 use crate::command::daemon::agent;
 
@@ -25,6 +26,10 @@ pub(super) struct Report {
     clusters: [ClientConfig; 2],
     flow: Value,
     group: Value,
+    /// The clients, if they use the gateway. Their counts are then shown instead of the flow's.
+    clients: Option<Arc<Run>>,
+    /// The gateway's active cluster, if the replicator has named it at the last look.
+    active: Option<String>,
 }
 
 /// How it ended.
@@ -44,18 +49,30 @@ struct GroupOffsets {
 }
 
 impl Report {
-    pub(super) fn new(processes: &Processes) -> Self {
+    pub(super) fn new(processes: &Processes, clients: Option<Arc<Run>>) -> Self {
         let cluster = |address: &str| ClientConfig {
             bootstrap: vec![address.to_owned()],
             operation_timeout: Duration::from_secs(5),
             ..ClientConfig::default()
         };
         let clusters = [cluster(processes.east()), cluster(processes.west())];
-        Self { http: processes.http(), clusters, flow: Value::Null, group: Value::Null }
+        Self {
+            http: processes.http(),
+            clusters,
+            flow: Value::Null,
+            group: Value::Null,
+            clients,
+            active: None,
+        }
     }
 
-    /// Asks the replicator; what it does not answer stays as it was.
+    /// Asks the replicator; what it does not answer about the flow stays as it was.
     pub(super) async fn look(&mut self) {
+        if self.clients.is_some() {
+            let gateway = self.get(&format!("/v1/flows/{FLOW}/gateway")).await.unwrap_or_default();
+            self.active = gateway["cluster"].as_str().map(str::to_owned);
+            return;
+        }
         if let Some(flow) = self.get(&format!("/v1/flows/{FLOW}")).await {
             self.flow = flow;
         }
@@ -75,6 +92,9 @@ impl Report {
 
     /// What is copied, and below it which processes run.
     pub(super) fn table(&self, processes: &Processes) -> String {
+        if self.clients.is_some() {
+            return format!(" {}\n\n {}", self.line(), processes.states());
+        }
         let mut table = Table::new();
         table.load_style(presets::NOTHING).set_header(COLUMNS);
         table.add_row(self.cells());
@@ -82,6 +102,10 @@ impl Report {
     }
 
     pub(super) fn line(&self) -> String {
+        if let Some(clients) = &self.clients {
+            let active = self.active.as_deref().unwrap_or("an unknown cluster");
+            return format!("clients at {active}: {}", clients.tally().progress());
+        }
         let [_, state, rate, copied, lag, group] = self.cells();
         format!("{state}, {rate} records/s, {copied} copied, {lag} behind; billing: {group}")
     }
@@ -134,28 +158,12 @@ impl Report {
 
     async fn summary(&self) -> Summary {
         Summary {
-            at_east: records(&self.clusters[0], TOPIC).await,
-            at_west: records(&self.clusters[1], REMOTE_TOPIC).await,
+            at_east: end_offsets(&self.clusters[0], TOPIC).await,
+            at_west: end_offsets(&self.clusters[1], REMOTE_TOPIC).await,
             group: self.places(),
             group_state: self.group_state().to_owned(),
         }
     }
-}
-
-/// Offsets of all partitions of a topic.
-async fn records(cluster: &ClientConfig, topic: &str) -> Option<i64> {
-    let cluster = Cluster::connect(cluster.clone()).await.ok()?;
-    let metadata = cluster.refresh(Some(&[topic.to_owned()])).await.ok()?;
-    let partitions: Vec<(String, i32)> = metadata
-        .topics
-        .get(topic)?
-        .partitions
-        .keys()
-        .map(|partition| (topic.to_owned(), *partition))
-        .collect();
-    let ends =
-        cluster.list_offsets(&partitions, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await;
-    ends.ok()?.into_iter().map(|(_, end)| end.ok().map(|at| at.offset)).sum()
 }
 
 impl Summary {

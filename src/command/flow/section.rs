@@ -5,7 +5,7 @@ use clap::ValueEnum;
 use super::choice::FlowChoice;
 use super::filter::PartitionFilter;
 use super::show::{self, Action, FlowArgument};
-use super::{change, operation, readiness};
+use super::{change, gateway, operation, readiness};
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, WatchArguments};
 use crate::command::kafka::Output;
@@ -32,6 +32,8 @@ pub(in crate::command) enum Section {
     Operation,
     /// The cluster that clients should use.
     Active,
+    /// The instances of the gateway, and their clients.
+    Gateway,
     /// The flow's settings, and where each value comes from.
     Settings,
     /// Topic configs that differ at the target, and why.
@@ -145,6 +147,7 @@ impl Section {
                     || operation::Action::Active { flow: flow.clone(), topic: topic.first().cloned() };
                 return watch.run(&|| operation::run(daemon, output, action()));
             }
+            Self::Gateway => return watch.run(&|| gateway::show(daemon, output, &id()?)),
             Self::Settings => {
                 return watch
                     .run(&|| change::run(daemon, output, change::Action::Config { flow: id()?, changed }));

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use strait_replicator::config::Gateway;
 
 use super::prompt::{ask, ask_one_of, ask_yes};
 use crate::{Failure, load, output};
@@ -81,12 +82,28 @@ fn topic_pattern(pattern: &str) -> Result<String, String> {
     validate("east", &json!({ "bootstrap": [PLACEHOLDER] }), pattern).map(|()| pattern.to_owned())
 }
 
-pub(super) fn keeps_names(source: &str) -> Result<bool, Failure> {
+/// Whether topics keep their names, and the address of a gateway. The gateway is a further choice and not a further question, so that
+/// scripts can keep piping in the same answers.
+pub(super) fn names_and_gateway(source: &str) -> Result<(bool, Option<String>), Failure> {
     output::tell(&format!(
         "By default, the copy of `orders` is called `{source}.orders`, which suits a target that has topics of its own.\n\
-         If the target is a standby for disasters, answer yes, so that clients need no new topic names after a failover."
+         If the target is a standby for disasters, answer yes, so that clients need no new topic names after a failover.\n\
+         To move clients without restarting them, answer gateway. Topics then keep their offsets too, which needs more permissions."
     ));
-    ask_yes("Keep the topics' names at the target")
+    let answer = ask_one_of("Keep the topics' names at the target", &["no", "yes", "gateway"])?;
+    let question = "Address at which the gateway listens for clients, as HOST:PORT";
+    let gateway =
+        (answer == "gateway").then(|| ask(question, Some(&Gateway::default().listen), gateway_address));
+    Ok((answer != "no", gateway.transpose()?))
+}
+
+/// An error says what is expected instead.
+pub(super) fn gateway_address(address: &str) -> Result<String, String> {
+    let mut tables = smallest("east", &json!({ "bootstrap": [PLACEHOLDER] }), ".*");
+    tables["gateway"] = json!({ "listen": address });
+    let expected =
+        "a host at which clients can reach the gateway, with a port that leaves 16 more for the brokers";
+    first_problem(&tables).map(|()| address.to_owned()).map_err(|_| expected.to_owned())
 }
 
 pub(super) fn addresses(text: &str) -> Vec<&str> {
@@ -105,11 +122,18 @@ fn entries(text: &str) -> Vec<&str> {
 
 /// Validates the smallest configuration that has this source cluster and this pattern.
 fn validate(alias: &str, cluster: &Value, pattern: &str) -> Result<(), String> {
+    first_problem(&smallest(alias, cluster, pattern))
+}
+
+fn smallest(alias: &str, cluster: &Value, pattern: &str) -> Value {
     let other = if alias == "west" { "east" } else { "west" };
-    let tables = json!({
+    json!({
         "clusters": { alias: cluster, other: { "bootstrap": ["other.invalid:9092"] } },
         "flows": [{ "source": alias, "target": other, "topics": [pattern] }],
-    });
-    let problems = load::problems(&tables).map_err(|failure| failure.message())?;
+    })
+}
+
+fn first_problem(tables: &Value) -> Result<(), String> {
+    let problems = load::problems(tables).map_err(|failure| failure.message())?;
     problems.into_iter().next().map_or(Ok(()), |problem| Err(problem.allowed))
 }

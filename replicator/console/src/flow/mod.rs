@@ -18,6 +18,8 @@ mod verification;
 mod readiness;
 // Operations and drills.
 mod failover;
+// The gateway's instances and their clients.
+mod gateway;
 // Keys and where their values are from.
 mod settings;
 // The most important of each section.

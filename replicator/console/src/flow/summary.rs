@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use super::gateway;
 use crate::action::{self, toolbar};
 use crate::chart::{BYTES, LAG, LAG_RECORDS, RATE, charts};
 use crate::events;
@@ -34,6 +35,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
             }
             (errors(details))
         }
+        (gateway::content(details))
         (charts(&[LAG, LAG_RECORDS, RATE, BYTES], &flow.history, now_ms, (path, query)))
         section aria-labelledby="events" {
             h2 id="events" { "Events" }

@@ -25,7 +25,7 @@ pub(super) struct Connected {
     pub(super) connection: Connection,
     /// Whether every broker is reachable, as a request to all of them needs.
     pub(super) is_complete: bool,
-    pub(super) brokers: usize,
+    pub(super) broker_ids: BTreeSet<i32>,
     pub(super) service: Option<Service>,
     /// The requests that it does not offer.
     pub(super) missing: BTreeSet<Api>,
@@ -100,7 +100,8 @@ pub(super) async fn connect(alias: &str, cluster: &Cluster) -> (Option<Connected
     let advertised = brokers.iter().map(|(_, address)| address);
     let service = config.bootstrap.iter().chain(advertised).find_map(|address| Service::at(address));
     let missing = missing_at(&connection);
-    (Some(Connected { config, connection, is_complete, brokers: brokers.len(), service, missing }), findings)
+    let broker_ids = brokers.iter().map(|(id, _)| *id).collect();
+    (Some(Connected { config, connection, is_complete, broker_ids, service, missing }), findings)
 }
 
 fn login_warnings(alias: &str, sasl: &Sasl) -> Vec<Finding> {

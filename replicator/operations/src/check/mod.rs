@@ -11,6 +11,8 @@ mod diagnosis;
 mod elections;
 // Features that need a request that a cluster lacks.
 mod features;
+// What the gateway's clients need.
+mod gateway;
 // The permissions that flows and failovers need.
 mod needs;
 // Missing permissions and their commands.
@@ -170,6 +172,8 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
             }
         }
     }
+    let connected = |alias: &str| clusters.get(alias).map(|reached| &reached.connected);
+    report.findings.extend(gateway::check(configuration, &report.topics, connected).await);
     report
 }
 
@@ -227,7 +231,7 @@ fn unanswered(alias: &str) -> String {
 }
 
 fn too_few_brokers(flow: &Flow, target: &Connected) -> Option<Finding> {
-    let (wanted, brokers) = (usize::try_from(flow.replication_factor).ok()?, target.brokers);
+    let (wanted, brokers) = (usize::try_from(flow.replication_factor).ok()?, target.broker_ids.len());
     let found = format!(
         "replication_factor is {wanted}, but the number of available brokers at {} is {brokers}, so topics cannot be created there",
         flow.target

@@ -24,7 +24,7 @@ pub struct Finding {
     pub level: Level,
     /// The alias of a cluster, or the id of a flow.
     pub subject: String,
-    /// `connection`, `broker`, `topics`, `schemas`, `permissions`, `transactions`, `offsets`, `features` or `service`.
+    /// `connection`, `broker`, `topics`, `schemas`, `permissions`, `transactions`, `offsets`, `features`, `service` or `gateway`.
     pub check: &'static str,
     pub found: String,
     /// A command or an instruction that removes the problem.

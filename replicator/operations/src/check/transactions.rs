@@ -31,7 +31,7 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
         }
         true => {
             let (wanted, brokers) = match missing_replicas(flow, target).await {
-                Ok(wanted) => (wanted?, target.brokers),
+                Ok(wanted) => (wanted?, target.broker_ids.len()),
                 Err(reason) => return Some(untested(flow, &reason)),
             };
             let cause = format!(
@@ -102,7 +102,7 @@ async fn missing_replicas(flow: &Flow, target: &Connected) -> Result<Option<usiz
         .get(REPLICATION_FACTOR)
         .and_then(|value| value.parse().ok())
         .ok_or_else(|| format!("the broker does not report {REPLICATION_FACTOR}"))?;
-    if wanted <= target.brokers {
+    if wanted <= target.broker_ids.len() {
         return Ok(None);
     }
     // Some brokers, such as Strait's own, coordinate transactions without that log. Asking creates nothing, since brokers are lacking.
