@@ -121,6 +121,8 @@ pub(crate) struct Report {
 
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct ReportedOperation {
+    #[serde(default)]
+    pub(crate) id: String,
     pub(crate) kind: Operation,
     pub(crate) flow: String,
     pub(crate) state: String,
@@ -134,6 +136,12 @@ impl ReportedOperation {
         ["done", "aborted"].contains(&self.state.as_str())
     }
 
+    /// The way back also has a step `close_source`, long before it concerns the gateway.
+    pub(crate) fn has_reached(&self, step: MoveStep) -> bool {
+        let mut later = self.steps.iter().skip_while(|one| !one.step.ends_with("_gateways"));
+        later.any(|one| step.is_named(&one.step))
+    }
+
     /// When the clients of a gateway changed clusters. If all instances have stopped, an operation has no steps for them.
     pub(crate) fn time_of_switch(&self) -> Option<(SystemTime, Option<SystemTime>)> {
         self.time_of(MoveStep::SwitchGateways)
@@ -141,7 +149,7 @@ impl ReportedOperation {
     }
 
     /// When a step began, and when it ended.
-    pub(crate) fn time_of(&self, step: MoveStep) -> Option<(SystemTime, Option<SystemTime>)> {
+    fn time_of(&self, step: MoveStep) -> Option<(SystemTime, Option<SystemTime>)> {
         let found = self.steps.iter().find(|one| step.is_named(&one.step))?;
         let time = |ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
         // A report rounds its times down.

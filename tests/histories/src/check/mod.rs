@@ -20,7 +20,8 @@ mod sites;
 mod tests;
 
 pub(crate) use answers::{
-    ActiveSide, FlowStatus, Loss, PartitionStatus, Protection, Readiness, Report, Verification,
+    ActiveSide, FlowStatus, Loss, PartitionStatus, Protection, Readiness, Report, ReportedOperation,
+    Verification,
 };
 pub(crate) use facts::{
     Arrival, Ending, Entry, Facts, Fate, Log, LogId, Named, Outage, RecordId, Sent, Transaction, Written,

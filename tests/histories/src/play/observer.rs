@@ -73,9 +73,9 @@ impl Observer {
         self.running.as_ref().map(|running| running.asked)
     }
 
-    /// Where the REST API has the report of the running operation.
-    pub(super) fn route_of_report(&self) -> Option<String> {
-        self.running.as_ref().map(|running| format!("flows/{}/reports/{}", running.asked.flow, running.id))
+    /// The flow and the id of the running operation.
+    pub(super) fn running_id(&self) -> Option<(Pair, String)> {
+        self.running.as_ref().map(|running| (running.asked.flow, running.id.clone()))
     }
 
     /// The report of the last operation, once that has ended.

@@ -116,7 +116,7 @@ impl GatewayFacts {
         self.had(Outage::Trouble, Duration::MAX..=Duration::MAX)
     }
 
-    /// Takes in a report's step, which is seen again and again. It has no end while it runs.
+    /// Takes in the step of a report, which may be read more than once.
     pub(crate) fn note_switch(
         &mut self,
         to: Site,
@@ -125,10 +125,8 @@ impl GatewayFacts {
     ) {
         let Some(began) = self.began else { return };
         let since = |time: SystemTime| time.duration_since(began).unwrap_or_default();
-        // A daemon that resumes the operation may begin the step again.
-        let start =
-            self.switches.pop_if(|last| last.to == to).map_or(since(start), |last| *last.time.start());
-        self.switches.push(Switch { to, is_failover, time: start..=end.map_or(Duration::MAX, since) });
+        self.switches.pop_if(|last| *last.time.start() == since(start));
+        self.switches.push(Switch { to, is_failover, time: since(start)..=end.map_or(Duration::MAX, since) });
     }
 
     pub(in crate::check) fn switches_during(

@@ -17,8 +17,8 @@ use super::faults::inject;
 use super::operations::{await_operation, run_move};
 use super::stage::Stage;
 use crate::check::{
-    Circumstance, Failure, Outage, Report, Symptom, check_gateways, note_explained, split_clients, unread,
-    unserved,
+    Circumstance, Failure, Outage, ReportedOperation, Symptom, check_gateways, note_explained, split_clients,
+    unread, unserved,
 };
 use crate::history::{
     Disk, Fault, GATEWAY_FLOW, GatewayStep, Gateways, Move, MoveStep, Operation, Process, Role, Site, Topic,
@@ -264,12 +264,12 @@ async fn move_topic(
 /// Waits until the running operation has begun this step, or has ended.
 async fn await_step(stage: &mut Stage, step: MoveStep) -> Result<()> {
     let began = stage.now();
-    while let (Some(route), Some(rest)) = (stage.observer.route_of_report(), stage.rest())
+    while let (Some((flow, id)), Some(rest)) = (stage.observer.running_id(), stage.rest())
         && stage.now() < began + STEP_LIMIT
     {
-        // There is no report until the daemon has stored the operation.
-        let report: Option<Report> = rest.get(&route, "").await?;
-        if report.is_some_and(|one| one.operation.time_of(step).is_some() || one.operation.has_ended()) {
+        // A report exists only when the operation has ended.
+        let found: Option<ReportedOperation> = rest.get(&format!("flows/{flow}/operation"), "").await?;
+        if found.is_some_and(|one| one.id == id && (one.has_reached(step) || one.has_ended())) {
             break;
         }
         stage.pause(Duration::from_millis(2) + (stage.now() - began) / 32).await?;
