@@ -4,6 +4,8 @@
 mod broker;
 // Catch-up over a long line.
 mod distance;
+// The gateway beside HAProxy.
+mod gateway;
 // Groups that move.
 mod groups;
 // The offset map.
@@ -48,6 +50,8 @@ enum Action {
     Idle(steady::IdleArguments),
     /// Measure the throughput, CPU time and memory of the broker.
     Broker(broker::Arguments),
+    /// Measure the CPU time, latency and memory of the gateway after a move, beside HAProxy and a direct connection.
+    Gateway(gateway::Arguments),
     /// Measure how long consumer group offsets that are committed on the source take to reach the target.
     Groups(groups::Arguments),
     /// Measure the disk space, memory and lookup time of a large offset map, which is Strait's mapping from source offsets to
@@ -93,6 +97,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
         Action::Latency(arguments) => steady::latency(&arguments),
         Action::Idle(arguments) => steady::idle(&arguments),
         Action::Broker(arguments) => broker::run(&arguments),
+        Action::Gateway(arguments) => gateway::run(&arguments),
         Action::Groups(arguments) => groups::run(&arguments),
         Action::OffsetMap(arguments) => offset_map::run(&arguments),
         Action::Start(arguments) => steady::start(&arguments),

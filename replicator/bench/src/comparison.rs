@@ -137,7 +137,7 @@ impl Serialize for Spreads {
 
 impl Spread {
     /// The result of a division by zero counts as not measured.
-    fn new(rounds: impl IntoIterator<Item = Option<f64>>) -> Option<Self> {
+    pub(crate) fn new(rounds: impl IntoIterator<Item = Option<f64>>) -> Option<Self> {
         let rounds: Vec<_> =
             rounds.into_iter().map(|value| value.filter(|value| value.is_finite())).collect();
         let values = || rounds.iter().flatten().copied();

@@ -65,6 +65,10 @@ pub enum BenchError {
     CopierEnded { copier: String, log: String },
     #[error("the replicator {copier} wrote {found} records to the target, but {expected} were expected")]
     RecordsMissing { copier: String, found: u64, expected: u64 },
+    #[error("{found} records of topic {topic} were {action}, but {expected} were expected")]
+    WrongCount { topic: String, action: &'static str, found: u64, expected: u64 },
+    #[error("HAProxy is not installed at {}; install it, as with `apt-get install haproxy`, or pass its path with --haproxy", .path.display())]
+    NoHaproxy { path: PathBuf },
     #[error("the benchmark measured nothing: {reason}")]
     NothingMeasured { reason: &'static str },
     #[error(transparent)]

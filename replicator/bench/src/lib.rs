@@ -36,6 +36,7 @@ mod rounds;
 // One file for each benchmark.
 mod broker;
 mod distance;
+mod gateway;
 mod groups;
 mod idle;
 mod latency;
@@ -59,6 +60,7 @@ pub use distance::{
 };
 pub use error::BenchError;
 pub use floor::{FloorOptions, copy as copy_raw};
+pub use gateway::{Bar, GatewayFigure, GatewayOptions, GatewayReport, measure as measure_gateway};
 pub use groups::{GroupsMedians, GroupsOptions, GroupsReport, GroupsRound, measure as measure_groups};
 pub use idle::{IdleOptions, IdleReport, IdleRun, measure as measure_idle};
 pub use latency::{Latency, LatencyOptions, LatencyReport, LatencyRun, measure as measure_latency};

@@ -20,10 +20,7 @@ fn ranges(comparison: &Comparison) -> Table {
     table.set_header(["median (minimum to maximum)"].into_iter().chain(copiers));
     let Some(first) = comparison.ranges.first() else { return table };
     for (place, (name, _)) in first.figures.0.iter().enumerate() {
-        let number = |value: f64| match name.format {
-            Format::Decimals(decimals) => format!("{value:.decimals$}"),
-            Format::Mebibytes => format!("{:.1}", mebibytes(value)),
-        };
+        let number = |value| formatted(name.format, value);
         let cells = comparison.ranges.iter().map(|ranges| range(ranges.figures.0[place].1.as_ref(), number));
         table.add_row([name.label.to_owned()].into_iter().chain(cells));
     }
@@ -53,7 +50,14 @@ fn ratios(comparison: &Comparison) -> Table {
     table
 }
 
-fn range(spread: Option<&Spread>, number: impl Fn(f64) -> String) -> String {
+pub(super) fn formatted(format: Format, value: f64) -> String {
+    match format {
+        Format::Decimals(decimals) => format!("{value:.decimals$}"),
+        Format::Mebibytes => format!("{:.1}", mebibytes(value)),
+    }
+}
+
+pub(super) fn range(spread: Option<&Spread>, number: impl Fn(f64) -> String) -> String {
     let Some(spread) = spread else { return ABSENT.to_owned() };
     let text = format!("{} ({} to {})", number(spread.median), number(spread.lowest), number(spread.highest));
     let (measured, all) = (spread.rounds.iter().flatten().count(), spread.rounds.len());

@@ -6,7 +6,7 @@ use std::io::{self, BufRead};
 use strait_wire::batch::{BatchHeader, HEADER_LENGTH};
 
 /// Last version before lengths of variable size and tagged fields (KIP-482).
-pub(super) const FETCH_VERSION: i16 = 11;
+pub(crate) const FETCH_VERSION: i16 = 11;
 /// High watermark, last stable offset, log start offset.
 const OFFSETS: u64 = 24;
 /// Producer id and first offset.

@@ -6,12 +6,12 @@ mod report;
 // The broker's process.
 mod running;
 // Requests that were encoded before.
-mod requests;
+pub(crate) mod requests;
 // A blocking connection, and what is done with it.
-mod fetched;
-mod reader;
+pub(crate) mod fetched;
+pub(crate) mod reader;
 mod sender;
-mod wire;
+pub(crate) mod wire;
 // Our own driver.
 mod encoded;
 // Drivers of others.

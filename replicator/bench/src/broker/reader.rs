@@ -15,13 +15,13 @@ const PARTITION_MAX_BYTES: i32 = 1_048_576;
 
 /// One partition and where it will end.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Part {
-    pub(super) partition: i32,
-    pub(super) end: u64,
+pub(crate) struct Part {
+    pub(crate) partition: i32,
+    pub(crate) end: u64,
 }
 
 /// Reads all of `parts`; gives the bytes.
-pub(super) fn read(address: &str, topic: &str, parts: &[Part]) -> Result<u64, BenchError> {
+pub(crate) fn read(address: &str, topic: &str, parts: &[Part]) -> Result<u64, BenchError> {
     let mut connection = RawConnection::open(address, BUFFER)?;
     let mut offsets: Vec<i64> = vec![0; parts.len()];
     let mut bytes = 0;
@@ -42,7 +42,7 @@ pub(super) fn read(address: &str, topic: &str, parts: &[Part]) -> Result<u64, Be
     Ok(bytes)
 }
 
-fn request(topic: &str, parts: &[Part], offsets: &[i64]) -> FetchRequest {
+pub(crate) fn request(topic: &str, parts: &[Part], offsets: &[i64]) -> FetchRequest {
     let partitions = parts.iter().zip(offsets).map(|(part, offset)| FetchPartition {
         partition: part.partition,
         fetch_offset: *offset,

@@ -14,7 +14,7 @@ use tempfile::NamedTempFile;
 use crate::error::BenchError;
 
 /// Last version with topics by name.
-pub(super) const PRODUCE_VERSION: i16 = 12;
+pub(crate) const PRODUCE_VERSION: i16 = 12;
 const TIMEOUT_MS: i32 = 30_000;
 
 /// One request of the file.
@@ -65,7 +65,9 @@ impl Requests {
         let mut writer = BufWriter::new(file.as_file());
         let (mut begin, mut frames) = (0, Vec::new());
         for batches in batches.chunks(partitions.max(1) as usize) {
-            let segments = request_frame(&request(topic, batches), PRODUCE_VERSION, 0, "strait-bench")?;
+            let records = batches.iter().map(|batch| RecordData::single(batch.bytes().clone()));
+            let segments =
+                request_frame(&request(topic, (0..).zip(records)), PRODUCE_VERSION, 0, "strait-bench")?;
             for segment in &segments {
                 writer.write_all(segment).map_err(failed)?;
             }
@@ -114,11 +116,10 @@ impl Requests {
     }
 }
 
-fn request(topic: &str, batches: &[ClosedBatch]) -> ProduceRequest {
-    let partition_data = (0..).zip(batches).map(|(index, batch)| PartitionProduceData {
-        index,
-        records: Some(RecordData::single(batch.bytes().clone())),
-    });
+/// Has one batch for each of these partitions.
+pub(crate) fn request(topic: &str, batches: impl IntoIterator<Item = (i32, RecordData)>) -> ProduceRequest {
+    let partition_data =
+        batches.into_iter().map(|(index, batch)| PartitionProduceData { index, records: Some(batch) });
     let partition_data = partition_data.collect();
     let topic = TopicProduceData { name: topic.to_owned(), partition_data, ..TopicProduceData::default() };
     ProduceRequest { acks: -1, timeout_ms: TIMEOUT_MS, topic_data: vec![topic], ..ProduceRequest::default() }

@@ -16,7 +16,7 @@ use crate::error::BenchError;
 const LIMIT: Duration = Duration::from_secs(120);
 
 #[derive(Debug)]
-pub(super) struct RawConnection {
+pub(crate) struct RawConnection {
     address: String,
     pub(super) stream: TcpStream,
     pub(super) reader: BufReader<TcpStream>,
@@ -25,7 +25,7 @@ pub(super) struct RawConnection {
 
 impl RawConnection {
     /// Reads up to `buffer` bytes at once.
-    pub(super) fn open(address: &str, buffer: usize) -> Result<Self, BenchError> {
+    pub(crate) fn open(address: &str, buffer: usize) -> Result<Self, BenchError> {
         let opened = || {
             let stream = connect(address)?;
             stream.set_nodelay(true)?;
@@ -42,13 +42,13 @@ impl RawConnection {
         broken(&self.address, source)
     }
 
-    pub(super) fn send<R: Request>(&mut self, request: &R, version: i16) -> Result<(), BenchError> {
+    pub(crate) fn send<R: Request>(&mut self, request: &R, version: i16) -> Result<(), BenchError> {
         let frame = request_frame(request, version, 0, "strait-bench")?.concat();
         self.stream.write_all(&frame).map_err(|source| self.broken(source))
     }
 
     /// The next answer, shown to `look`; the memory is used again for the one after it.
-    pub(super) fn answer<R: Request, T>(
+    pub(crate) fn answer<R: Request, T>(
         &mut self,
         version: i16,
         look: impl FnOnce(R::Response) -> Result<T, BenchError>,
@@ -83,7 +83,7 @@ fn broken(address: &str, source: io::Error) -> BenchError {
 }
 
 /// Fails on a code that a broker answered for a topic.
-pub(super) fn check<R: Request>(topic: &str, code: i16) -> Result<(), BenchError> {
+pub(crate) fn check<R: Request>(topic: &str, code: i16) -> Result<(), BenchError> {
     let code = ErrorCode(code);
     if code.is_ok() {
         return Ok(());

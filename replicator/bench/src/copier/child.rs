@@ -1,7 +1,7 @@
-//! A copier that is this executable with other arguments.
+//! A process that logs to a file, such as a copier that is this executable with other arguments.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::Job;
@@ -10,15 +10,15 @@ use crate::error::BenchError;
 use crate::peers::Peers;
 
 /// Killed when dropped.
-pub(super) struct Child {
+pub(crate) struct Child {
     child: std::process::Child,
     log: PathBuf,
 }
 
 impl Child {
     /// Starts `command` with its output in a file of `name`.
-    pub(super) fn start(mut command: Command, peers: &Peers, name: &str) -> Result<Self, BenchError> {
-        let log = peers.folder().join(format!("{name}.log"));
+    pub(crate) fn start(mut command: Command, folder: &Path, name: &str) -> Result<Self, BenchError> {
+        let log = folder.join(format!("{name}.log"));
         let failed = |source| BenchError::File { path: log.clone(), source };
         let file = File::options().create(true).append(true).open(&log).map_err(failed)?;
         let copy = file.try_clone().map_err(failed)?;
@@ -28,19 +28,23 @@ impl Child {
         Ok(Self { child, log })
     }
 
-    pub(super) fn pid(&self) -> u32 {
+    pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    pub(super) fn has_ended(&mut self) -> bool {
+    pub(crate) fn has_ended(&mut self) -> bool {
         !matches!(self.child.try_wait(), Ok(None))
     }
 
-    pub(super) fn log(&self) -> String {
+    pub(crate) fn has_succeeded(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(status)) if status.success())
+    }
+
+    pub(crate) fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_else(|error| error.to_string())
     }
 
-    pub(super) fn stop(&mut self) -> Result<(), BenchError> {
+    pub(crate) fn stop(&mut self) -> Result<(), BenchError> {
         let failed = |source| BenchError::Spawn { program: "kill".to_owned(), source };
         Command::new("kill").arg("-TERM").arg(self.pid().to_string()).status().map_err(failed)?;
         self.child.wait().map(drop).map_err(failed)
@@ -50,7 +54,7 @@ impl Child {
 impl Drop for Child {
     fn drop(&mut self) {
         if let Err(error) = self.child.kill().and_then(|()| self.child.wait().map(drop)) {
-            tracing::debug!(pid = self.pid(), %error, "failed to kill a replicator that the benchmark started");
+            tracing::debug!(pid = self.pid(), %error, "failed to kill a process that the benchmark started");
         }
     }
 }
@@ -71,5 +75,5 @@ pub(super) fn start_floor(
     if let Some(file) = clusters.ca_file() {
         command.arg("--ca-file").arg(file);
     }
-    Child::start(command, peers, &job.alias)
+    Child::start(command, peers.folder(), &job.alias)
 }

@@ -15,7 +15,7 @@ use crate::error::BenchError;
 use crate::peers::{Peer, Peers};
 use crate::process;
 use crate::topic::{Topic, numbered};
-use child::Child;
+pub(crate) use child::Child;
 
 /// A program that copies topics, and how it is tuned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -15,7 +15,7 @@ pub(super) fn start(job: &Job<'_>, peers: &Peers, clusters: &Clusters<'_>) -> Re
         .map_err(|source| BenchError::File { path: path.clone(), source })?;
     let mut command = Command::new(job.program);
     command.arg("replicate").arg("--config").arg(path);
-    Child::start(command, peers, &job.alias)
+    Child::start(command, peers.folder(), &job.alias)
 }
 
 /// Everything that is not named keeps its default.

@@ -1,4 +1,4 @@
-//! `strait tools bench replicate` and `production` on real brokers give sane figures as JSON.
+//! `strait tools bench replicate`, `production` and `gateway` on real brokers give sane figures as JSON.
 
 use std::process::Command;
 
@@ -9,13 +9,26 @@ use strait_cluster_tests::world;
 const RECORDS: u64 = 20_000;
 
 fn bench(benchmark: &str, options: &str) -> Value {
-    let output = Command::new(binary::path())
-        .args(["bench", benchmark, "--copiers", "strait,floor", "--output", "json", "--broker-warm-up", "0s"])
-        .args(options.split(' '))
-        .arg("--peers")
-        .arg(world::repository().join("tests/peers/kafka"))
-        .output()
-        .expect("strait runs");
+    report_of(
+        Command::new(binary::path())
+            .args([
+                "bench",
+                benchmark,
+                "--copiers",
+                "strait,floor",
+                "--output",
+                "json",
+                "--broker-warm-up",
+                "0s",
+            ])
+            .args(options.split(' '))
+            .arg("--peers")
+            .arg(world::repository().join("tests/peers/kafka")),
+    )
+}
+
+fn report_of(command: &mut Command) -> Value {
+    let output = command.output().expect("strait runs");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{said}");
     serde_json::from_slice(&output.stdout).expect("JSON")
@@ -72,4 +85,27 @@ fn live_traffic_is_measured_on_a_target_with_three_replicas() {
     assert_eq!(report["target_replicas"], 3, "{report:#}");
     assert_eq!(report["runs"].as_array().map(Vec::len), Some(2), "{report:#}");
     assert_eq!(report["rates"][0]["ranges"].as_array().map(Vec::len), Some(2), "{report:#}");
+}
+
+/// The benchmark itself fails if a record is missing, or if the gateway does not translate the batches.
+#[test]
+fn a_gateway_is_measured_beside_haproxy_after_a_switch() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let arguments = "bench gateway --mebibytes 2 --requests 50 --rounds 2 --output json";
+    let report =
+        report_of(Command::new(binary::path()).args(arguments.split(' ')).env("TMPDIR", folder.path()));
+    let runs = report["runs"].as_array().expect("runs");
+    let routes: Vec<_> = runs.iter().map(|run| &run["route"]).collect();
+    assert_eq!(routes, ["direct", "haproxy", "gateway", "gateway", "haproxy", "direct"]);
+    for run in runs {
+        assert!(run["milliseconds_p50"].as_f64().is_some_and(|figure| figure > 0.0), "{run:#}");
+        assert_eq!(run["fetch_cpu_seconds_per_gib"].is_null(), run["route"] == "direct", "{run:#}");
+    }
+    let figures = report["figures"].as_array().expect("figures");
+    assert_eq!(figures.len(), 6, "{report:#}");
+    for figure in figures {
+        let key = figure["key"].as_str().expect("a key");
+        assert_eq!(figure["gateway"]["rounds"][1].as_f64(), runs[3][key].as_f64(), "{figure:#}");
+    }
+    assert_eq!(folder.path().read_dir().expect("the folder").count(), 0, "files were left behind");
 }
