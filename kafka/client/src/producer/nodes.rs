@@ -184,6 +184,7 @@ impl Sender {
         state.transaction.adding = false;
         self.shared.finished.send_modify(|finished| *finished += 1);
         let Err(error) = outcome else {
+            state.transaction.confirmed = true;
             partitions.iter().for_each(|(topic, index)| state.transaction.added.insert(topic, *index));
             return;
         };

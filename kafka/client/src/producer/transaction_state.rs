@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use strait_wire::error_code::ErrorCode;
+
 use super::error::ProducerError;
 use crate::cluster::TopicPartition;
 
@@ -74,6 +76,8 @@ pub(crate) struct Transaction {
     pub(crate) adding: bool,
     /// The transaction may have been started at the coordinator.
     pub(crate) started: bool,
+    /// The coordinator has accepted a partition or a group for it.
+    pub(crate) confirmed: bool,
     /// Sequences have gaps: the next transaction needs a new epoch.
     pub(crate) bump: bool,
 }
@@ -81,7 +85,15 @@ pub(crate) struct Transaction {
 impl Default for Transaction {
     fn default() -> Self {
         let (added, pending) = Default::default();
-        Self { phase: Phase::Uninitialized, added, pending, adding: false, started: false, bump: false }
+        Self {
+            phase: Phase::Uninitialized,
+            added,
+            pending,
+            adding: false,
+            started: false,
+            confirmed: false,
+            bump: false,
+        }
     }
 }
 
@@ -144,6 +156,16 @@ impl Transaction {
         Ok(())
     }
 
+    /// Whether the coordinator has refused an abort only because the transaction never reached it. The request that was to start it may
+    /// still arrive, so the next one needs a new epoch.
+    pub(crate) fn is_aborted_despite(&mut self, code: Option<ErrorCode>) -> bool {
+        let is_unknown = matches!(self.phase, Phase::Aborting)
+            && !self.confirmed
+            && code == Some(ErrorCode::INVALID_TXN_STATE);
+        self.bump |= is_unknown;
+        is_unknown
+    }
+
     /// The coordinator ended the transaction.
     pub(crate) fn on_ended(&mut self) {
         *self = Self { phase: Phase::Ready, ..Self::default() };
@@ -200,6 +222,21 @@ mod tests {
         assert!(transaction.abort().is_err(), "it may be committed already");
         transaction.on_ended();
         transaction.begin().expect("the next one");
+    }
+
+    #[test]
+    fn a_transaction_that_never_reached_its_coordinator_can_be_aborted() {
+        for confirmed in [false, true] {
+            let mut transaction = Transaction { phase: Phase::Open, confirmed, ..Transaction::default() };
+            assert!(
+                !transaction.is_aborted_despite(Some(ErrorCode::INVALID_TXN_STATE)),
+                "it is not aborting"
+            );
+            transaction.abort().expect("open");
+            assert!(!transaction.is_aborted_despite(Some(ErrorCode::PRODUCER_FENCED)));
+            let is_aborted = transaction.is_aborted_despite(Some(ErrorCode::INVALID_TXN_STATE));
+            assert_eq!((is_aborted, transaction.bump), (!confirmed, !confirmed));
+        }
     }
 
     #[test]

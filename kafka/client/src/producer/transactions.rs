@@ -83,6 +83,7 @@ impl Producer {
         };
         let added = coordinator.add_offsets(identity, &group.group_id).await;
         added.map_err(|error| self.on_refused(error))?;
+        self.shared.state().transaction.confirmed = true;
         let key = CoordinatorKey::Group(group.group_id.clone());
         let request = offsets_request(coordinator.transactional_id(), identity, &offsets, group);
         let group = Coordinator::new(self.cluster.clone(), key);
@@ -96,8 +97,13 @@ impl Producer {
             let state = self.shared.state();
             (state.transaction.started, state.identity)
         };
-        if let Some(identity) = identity.filter(|_| started) {
-            coordinator.end(identity, result).await.map_err(|error| self.on_refused(error))?;
+        if let Some(identity) = identity.filter(|_| started)
+            && let Err(error) = coordinator.end(identity, result).await
+        {
+            let code = if let ClientError::Broker { error, .. } = &error { Some(error.code) } else { None };
+            if !self.shared.state().transaction.is_aborted_despite(code) {
+                return Err(self.on_refused(error));
+            }
         }
         // After the flush, as batches can fail until then.
         if self.shared.state().transaction.bump {
