@@ -162,6 +162,7 @@ impl Agreement {
         self.damage = None;
         match self.board.directive() {
             Ok(Some(newest)) if self.directive.as_ref().is_none_or(|known| known.order < newest.order) => {
+                self.lapses += u64::from(newest.abandons_writes);
                 self.directive = Some(newest)
             }
             Ok(_) => {}
@@ -243,7 +244,8 @@ impl Agreement {
     /// present [`Gate`]. Returns the newest directive that is confirmed.
     pub fn confirm(&mut self, writes: usize) -> Option<Order> {
         let is_done = |directive: &&Directive| {
-            self.damage.is_none() && (directive.phase != Phase::Holding || writes == 0)
+            self.damage.is_none()
+                && (directive.phase != Phase::Holding || directive.abandons_writes || writes == 0)
         };
         self.confirmed =
             self.directive.as_ref().filter(is_done).map(|directive| directive.order).or(self.confirmed);

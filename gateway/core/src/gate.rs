@@ -20,7 +20,7 @@ pub struct Gate {
     /// It is `Holding` too while the instance cannot tell where clients work.
     pub(crate) phase: Phase,
     pub(crate) lease: Option<Lease<Now>>,
-    /// How often the lease has expired.
+    /// How often the lease has expired, or a failover has abandoned the writes in flight.
     pub(crate) lapses: u64,
 }
 

@@ -112,6 +112,18 @@ fn a_hold_is_confirmed_only_when_no_write_is_in_flight() {
 }
 
 #[test]
+fn the_hold_of_a_failover_is_confirmed_at_once_and_withholds_acknowledgements() {
+    let (mut clusters, mut gateway) = serving();
+    let pass = gateway.gate(at(1.0)).pass(Term::FIRST, at(1.0)).expect("it is open");
+    let mut hold = clusters.newest().followed_by(Phase::Holding, 5_000);
+    hold.abandons_writes = true;
+    clusters.records[WEST].extend([hold.record()]);
+    clusters.renew(&mut gateway, &[WEST], 2..=2);
+    assert_eq!(gateway.confirm(1), Some(hold.order));
+    assert_eq!(gateway.gate(at(2.0)).acknowledgement(pass, at(2.0)), Acknowledgement::Later);
+}
+
+#[test]
 fn a_suspended_instance_acknowledges_a_write_only_if_no_switch_has_passed_it() {
     for (is_aborted, expected) in [(true, Acknowledgement::Now), (false, Acknowledgement::Never)] {
         let (mut clusters, mut gateway) = serving();

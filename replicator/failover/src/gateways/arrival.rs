@@ -40,7 +40,7 @@ pub struct Arrival {
     pub seats: BTreeMap<String, Seats>,
     /// The groups whose offsets were moved before the switch, with or without seats.
     pub moved_groups: BTreeSet<String>,
-    /// The client ids of the members that have no seat. They would go on fetching until their next heartbeat.
+    /// The client ids of the members that have no seat. They would keep fetching until their next heartbeat.
     pub rejoining_clients: BTreeSet<String>,
 }
 

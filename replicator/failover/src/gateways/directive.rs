@@ -64,6 +64,9 @@ pub struct StoredArrival {
 pub struct Directive {
     pub order: Order,
     pub phase: Phase,
+    /// It is the hold of a failover, which copies nothing more. The writes in flight are neither awaited nor acknowledged.
+    #[serde(default)]
+    pub abandons_writes: bool,
     pub term: Term,
     /// The alias of the cluster at which clients work.
     pub cluster: String,
@@ -150,6 +153,7 @@ impl Directive {
         Self {
             order: Order::default(),
             phase: Phase::Serving,
+            abandons_writes: false,
             term: Term::FIRST,
             cluster,
             shown_cluster_id: cluster_id,
@@ -163,7 +167,7 @@ impl Directive {
             true => Order { operation_started_at_ms, sequence: 0 },
             false => Order { sequence: self.order.sequence.saturating_add(1), ..self.order },
         };
-        Self { order, phase, ..self.clone() }
+        Self { order, phase, abandons_writes: false, ..self.clone() }
     }
 
     /// The directive that takes clients to `cluster` in the term of the pair's `record`.

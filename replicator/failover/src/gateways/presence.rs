@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use strait_replicator_core::lease::{Lease, LeaseTerms};
 
 use super::{Order, Term};
 
@@ -36,6 +37,11 @@ pub struct Presence {
 }
 
 impl Presence {
+    /// Whether the instance may still hold the lease of this renewal, if its clock is right.
+    pub fn is_recent_at(&self, now_ms: i64) -> bool {
+        !Lease::new(LeaseTerms::GATEWAY, self.at_ms).is_abandoned_at(now_ms)
+    }
+
     /// Whether the instance may still have clients.
     pub fn counts_at(&self, now_ms: i64) -> bool {
         !self.is_stopped && now_ms.saturating_sub(self.at_ms) < FORGOTTEN_AFTER_MS

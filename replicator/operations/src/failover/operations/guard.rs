@@ -15,7 +15,8 @@ use strait_replicator_flow::last_failure::LastFailure;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use super::gateways::{Directives, GatewaySteps, Roll};
+use super::directives::{Directives, Roll};
+use super::gateways::GatewaySteps;
 use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way, writes};

@@ -23,6 +23,8 @@ mod copying;
 mod compared_logs;
 // Topics that were deleted at one side.
 mod deleted_topics;
+// What operations tell the instances of a gateway.
+mod directives;
 // What a drill adds to an operation.
 mod drill;
 // Unsent records copied to topics of their own.
@@ -99,6 +101,8 @@ mod settle;
 mod schemas;
 // The topics that an operation moves.
 mod scope;
+// Carrying the groups of a gateway across.
+mod seating;
 // How fast the source grows.
 mod source_growth;
 // The flow that starts after a move.

@@ -79,7 +79,10 @@ impl Steps {
             Step::CarryClients => Box::pin(gateway()?.carry_clients(findings)).await,
             Step::SwitchGateways => Box::pin(gateway()?.switch(operation)).await,
             Step::ReleaseGateways => Box::pin(gateway()?.release()).await,
-            Step::CountUnsent => unsent::count(self, findings).await,
+            Step::CountUnsent => {
+                Box::pin(GatewaySteps::new(self, Side::Source)?.clear_old_cluster()).await?;
+                unsent::count(self, findings).await
+            }
             Step::SettleUnsent => settle::settle(self, findings).await,
         }?;
         if operation.closes_after(step) {

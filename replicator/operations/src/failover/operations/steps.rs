@@ -15,12 +15,13 @@ use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
-use super::gateways::{Roll, Seating};
+use super::directives::Roll;
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
+use super::seating::Seating;
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;

@@ -7,8 +7,8 @@ use strait_failover::operation::Side;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::state_topic::Isolation;
 
-use super::Directives;
 use crate::failover::gateway::unfit_topics;
+use crate::failover::operations::directives::Directives;
 use crate::failover::operations::outcome::NotDone;
 use crate::failover::operations::progress::{available_ends, newest_positions};
 use crate::failover::operations::steps::Steps;

@@ -2,14 +2,6 @@
 
 // Describes the start of a term.
 mod arrival;
-// Carries groups across, beside the other steps.
-mod seating;
-// Writes directives, and waits until they are obeyed.
-mod directives;
-// The members of groups at either side.
-mod members;
-// Members that stand in for those of a group.
-mod seats;
 // The producers among the gateway's clients.
 mod producers;
 
@@ -26,11 +18,10 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
-pub(super) use directives::{Directives, Roll};
-pub(super) use seating::Seating;
-
+use super::directives::Directives;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::listed;
+use super::seating::members;
 use super::steps::Steps;
 use crate::failover::gateway::{synced_groups, unfit_topics};
 use crate::failover::way_back::with_moved_topics;
@@ -39,6 +30,8 @@ use crate::failover::way_back::with_moved_topics;
 const REPORT_AFTER: Duration = Duration::from_secs(1);
 /// How long a step waits for something that it can do without.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a failover waits for an instance. One that is suspended has lost its lease by then.
+const FAILOVER_PATIENCE: Duration = Duration::from_secs(8);
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The gateway of the pair, for the steps of one operation.
@@ -146,11 +139,13 @@ impl<'a> GatewaySteps<'a> {
         changed("the gateway holds all writes, and none of its clients has an open transaction")
     }
 
-    /// A failover waits for no transaction, and only briefly for instances that may still reach the old cluster.
+    /// A failover waits for no transaction and no write, and only for the instances that can learn of it.
     pub(super) async fn hold_for_failover(&self) -> Tried {
-        let (directive, alias) = (self.next_directive(Phase::Holding)?, self.steps.alias(self.left.other())?);
+        let (mut directive, alias) =
+            (self.next_directive(Phase::Holding)?, self.steps.alias(self.left.other())?);
+        directive.abandons_writes = true;
         self.directives.give(&directive, &alias).await?;
-        let confirmed = self.directives.await_confirmations(&directive, REPORT_AFTER);
+        let confirmed = self.directives.await_confirmations_at(&alias, &directive, FAILOVER_PATIENCE);
         // Members from an earlier stay, or the seats of a move that this one replaces, would keep the groups from rejoining.
         let cleared = async {
             if directive.cluster != alias {
@@ -307,6 +302,20 @@ impl<'a> GatewaySteps<'a> {
             self.remove_members(self.left.other()).await;
         }
         changed(format!("the gateway forwards to {} again", directive.cluster))
+    }
+
+    /// A cluster that returns after a failover still has the members and the open transactions of clients that have left it. They would
+    /// block the way back until they expire.
+    pub(super) async fn clear_old_cluster(&self) -> Result<(), NotDone> {
+        let alias = self.steps.alias(self.left)?;
+        if self.directives.newest().is_ok_and(|directive| directive.cluster != alias) {
+            let old = self.steps.cluster(self.left).await?;
+            self.remove_members(self.left).await;
+            if let Err(error) = producers::abort_open(&old, &self.usage()).await {
+                tracing::warn!(flow = self.steps.id, cluster = alias, %error, "failed to abort the transactions of the gateway's clients, so they stay open until they expire");
+            }
+        }
+        Ok(())
     }
 
     /// Ends the memberships of the gateway's groups at a side. Those that remain end with their sessions.

@@ -30,6 +30,16 @@ pub(super) async fn open(cluster: &Cluster, usage: &Usage) -> Result<Vec<String>
     Ok(open.map(|one| one.transactional_id).filter(|id| usage.transactional_ids.contains_key(id)).collect())
 }
 
+/// Aborts the open transactions of the gateway's clients, as the successor of a producer does.
+pub(super) async fn abort_open(cluster: &Cluster, usage: &Usage) -> Result<(), ClientError> {
+    let abort = |id: String| async move {
+        let coordinator = TransactionCoordinator::new(cluster.clone(), &id);
+        let timeout_ms = coordinator.describe().await?.timeout_ms;
+        coordinator.init_producer_id(Duration::from_millis(timeout_ms.unsigned_abs().into())).await.map(drop)
+    };
+    stream::iter(open(cluster, usage).await?).map(abort).buffer_unordered(AT_ONCE).try_collect().await
+}
+
 /// Fails if Strait may not describe one of the ids, which a listing would leave out in silence. It also starts the coordinators of a
 /// cluster that has never had a transaction.
 pub(super) async fn check_access(cluster: &Cluster, alias: &str, usage: &Usage) -> Result<(), NotDone> {

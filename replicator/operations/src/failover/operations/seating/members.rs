@@ -14,7 +14,7 @@ const LEAVE: i32 = -1;
 const SEVERAL_MEMBERS: i16 = 3;
 
 /// The members of one group.
-pub(super) enum Members {
+pub(crate) enum Members {
     Classic(GroupDescription),
     Consumer(Vec<Member>),
 }
@@ -40,7 +40,7 @@ async fn coordinator(cluster: &Cluster, group: &str) -> Result<Connection, Clien
 }
 
 /// Those of `groups` that have members, and that Strait may describe.
-pub(super) async fn of(
+pub(crate) async fn of(
     cluster: &Cluster,
     groups: &[String],
 ) -> Result<BTreeMap<String, Members>, ClientError> {
@@ -67,7 +67,7 @@ async fn of_consumer_protocol(coordinator: &Connection, group: &str) -> Result<V
 }
 
 /// Lets all members of these groups leave. A member that has left already, or that the coordinator keeps, is no error.
-pub(super) async fn remove(cluster: &Cluster, groups: &[String]) -> Result<(), ClientError> {
+pub(crate) async fn remove(cluster: &Cluster, groups: &[String]) -> Result<(), ClientError> {
     let removed = of(cluster, groups).await?.into_iter().map(async |(group_id, members)| {
         let coordinator = coordinator(cluster, &group_id).await?;
         match members {

@@ -1,15 +1,19 @@
 //! Writes directives to the instances of a gateway, and waits until they are obeyed.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use strait_failover::gateways::{Arrival, Attendance, Board, Directive, StoredArrival, arrival_records};
+use strait_failover::gateways::{
+    Arrival, Attendance, Board, Directive, Presence, StoredArrival, arrival_records,
+};
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::outcome::NotDone;
+use super::progress::listed;
 use crate::failover::FailoverContext;
-use crate::failover::operations::outcome::NotDone;
-use crate::failover::operations::progress::listed;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// How long a write waits for a cluster that it can do without. The guard repeats it.
@@ -17,21 +21,17 @@ const OPTIONAL_LIMIT: Duration = Duration::from_secs(1);
 
 /// What one runner has seen of the instances.
 #[derive(Default)]
-pub(in crate::failover::operations) struct Roll(Mutex<Attendance<std::time::Instant>>);
+pub(super) struct Roll(Mutex<Attendance<std::time::Instant>>);
 
 /// The directives of one pair's gateway.
-pub(in crate::failover::operations) struct Directives<'a> {
+pub(super) struct Directives<'a> {
     context: &'a FailoverContext,
     flow: Flow,
     roll: &'a Roll,
 }
 
 impl<'a> Directives<'a> {
-    pub(in crate::failover::operations) fn new(
-        context: &'a FailoverContext,
-        flow: Flow,
-        roll: &'a Roll,
-    ) -> Self {
+    pub(super) fn new(context: &'a FailoverContext, flow: Flow, roll: &'a Roll) -> Self {
         Self { context, flow, roll }
     }
 
@@ -51,17 +51,17 @@ impl<'a> Directives<'a> {
         self.board().arrival(self.newest()?.arrival.as_ref()).map_err(NotDone::lasting)
     }
 
+    fn side(&self, alias: &str) -> usize {
+        usize::from(alias == self.flow.target)
+    }
+
     fn other(&self, alias: &str) -> &str {
         if alias == self.flow.source { &self.flow.target } else { &self.flow.source }
     }
 
     /// Writes what a cluster lacks of a directive, and removes what that makes unnecessary.
-    pub(in crate::failover::operations) async fn write(
-        &self,
-        directive: &Directive,
-        alias: &str,
-    ) -> Result<(), NotDone> {
-        let (board, side) = (self.board(), usize::from(alias == self.flow.target));
+    pub(super) async fn write(&self, directive: &Directive, alias: &str) -> Result<(), NotDone> {
+        let (board, side) = (self.board(), self.side(alias));
         let (lacking, outdated) = (board.lacking(side, directive), board.0[side].outdated_by(directive));
         if lacking.is_empty() && outdated.is_empty() {
             return Ok(());
@@ -104,7 +104,7 @@ impl<'a> Directives<'a> {
     }
 
     /// Reads a cluster to its end.
-    pub(in crate::failover::operations) async fn read(&self, alias: &str) -> Result<(), NotDone> {
+    pub(super) async fn read(&self, alias: &str) -> Result<(), NotDone> {
         self.context.control.read_documents_at(alias, &self.flow.id()).await.map_err(NotDone::not_yet)
     }
 
@@ -114,14 +114,42 @@ impl<'a> Directives<'a> {
         directive: &Directive,
         limit: Duration,
     ) -> Result<(), NotDone> {
+        let presences = || async {
+            tokio::try_join!(self.read(&self.flow.source), self.read(&self.flow.target))?;
+            Ok(self.board().presences())
+        };
+        self.await_instances(presences, directive, limit).await
+    }
+
+    /// The same for only those instances that have lately reached one cluster. Those of a lost site must not delay a failover.
+    pub(super) async fn await_confirmations_at(
+        &self,
+        alias: &str,
+        directive: &Directive,
+        limit: Duration,
+    ) -> Result<(), NotDone> {
+        let presences = || async {
+            self.read(alias).await?;
+            let board = self.board();
+            let recent = board.0[self.side(alias)].presences().filter(|(_, one)| one.is_recent_at(unix_ms()));
+            Ok(recent.map(|(instance, presence)| (instance.to_owned(), presence)).collect())
+        };
+        self.await_instances(presences, directive, limit).await
+    }
+
+    async fn await_instances<F: Future<Output = Result<BTreeMap<String, Presence>, NotDone>>>(
+        &self,
+        read_presences: impl Fn() -> F,
+        directive: &Directive,
+        limit: Duration,
+    ) -> Result<(), NotDone> {
         let deadline = Instant::now() + limit;
         loop {
             let began = Instant::now().into_std();
-            let read = async { tokio::try_join!(self.read(&self.flow.source), self.read(&self.flow.target)) };
-            timeout(limit, read).await.map_err(|_| {
+            let presences = timeout(limit, read_presences()).await.map_err(|_| {
                 NotDone::not_yet("a cluster did not answer when Strait read the instances' confirmations")
             })??;
-            let (presences, read_during) = (self.board().presences(), (began, Instant::now().into_std()));
+            let read_during = (began, Instant::now().into_std());
             let missing = self.roll.0.lock().unwrap_or_else(PoisonError::into_inner).missing(
                 &presences,
                 directive.order,

@@ -3,6 +3,11 @@
 //! Their offsets no longer change once their commits are held, and Kafka delays the first rebalance of a group by 3 s. So this runs in a
 //! task of its own, while the operation closes the side and waits for the copy.
 
+// The members of groups at either side.
+pub(super) mod members;
+// Members that stand in for those of a group.
+mod seats;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
@@ -12,10 +17,10 @@ use strait_replicator_flow::configuration::Flow;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
-use super::members::{self, Members};
-use super::seats;
+use members::Members;
+
+use super::outcome::NotDone;
 use crate::failover::gateway::{synced_groups, unfit_topics};
-use crate::failover::operations::outcome::NotDone;
 
 /// Each seat needs a connection while it joins.
 const MOST_SEATS: usize = 2_000;
@@ -33,7 +38,7 @@ type Task = JoinSet<Result<Seated, String>>;
 
 /// The task, or its result. Dropping it ends the task.
 #[derive(Default)]
-pub(in crate::failover::operations) struct Seating(Mutex<(Task, Option<Seated>)>);
+pub(super) struct Seating(Mutex<(Task, Option<Seated>)>);
 
 impl Seating {
     /// Starts the task, unless it is running or has succeeded. `before` is the arrival of the term that ends.
