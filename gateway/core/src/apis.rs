@@ -48,8 +48,8 @@ macro_rules! apis {
     };
 }
 
-// A number is the last version that is offered. Later ones name controllers (DescribeQuorum), are for brokers (AddPartitionsToTxn), or
-// keep a prepared transaction, which no switch could carry across (InitProducerId).
+// A number is the last version that is offered. Later ones are for brokers (AddPartitionsToTxn), or keep a prepared transaction,
+// which no switch could carry across (InitProducerId).
 apis! {
     Nothing:
         api_versions::ApiVersionsRequest, sasl_handshake::SaslHandshakeRequest, sasl_authenticate::SaslAuthenticateRequest,
@@ -59,7 +59,7 @@ apis! {
         describe_groups::DescribeGroupsRequest, list_groups::ListGroupsRequest, consumer_group_describe::ConsumerGroupDescribeRequest,
         describe_acls::DescribeAclsRequest, describe_configs::DescribeConfigsRequest, describe_log_dirs::DescribeLogDirsRequest,
         describe_delegation_token::DescribeDelegationTokenRequest, describe_client_quotas::DescribeClientQuotasRequest,
-        list_partition_reassignments::ListPartitionReassignmentsRequest, describe_quorum::DescribeQuorumRequest where 1,
+        list_partition_reassignments::ListPartitionReassignmentsRequest, describe_quorum::DescribeQuorumRequest,
         describe_user_scram_credentials::DescribeUserScramCredentialsRequest, describe_producers::DescribeProducersRequest,
         describe_transactions::DescribeTransactionsRequest, list_transactions::ListTransactionsRequest,
         list_config_resources::ListConfigResourcesRequest, describe_topic_partitions::DescribeTopicPartitionsRequest;

@@ -5,6 +5,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::delete_topics::DeleteTopicsRequest;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
 use strait_wire::message::describe_configs::DescribeConfigsRequest;
+use strait_wire::message::describe_quorum::DescribeQuorumRequest;
 use strait_wire::message::describe_topic_partitions::DescribeTopicPartitionsRequest;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
 use strait_wire::message::metadata::MetadataRequest;
@@ -25,6 +26,9 @@ const ADDRESS_CONFIGS: [&str; 7] = [
     "controller.quorum.bootstrap.servers",
     "zookeeper.connect",
 ];
+
+/// What clients get in place of their values.
+const HIDDEN: &str = "(hidden by the gateway)";
 
 /// Replaces a broker's address with the gateway's. Returns false if the gateway has no port for that broker.
 pub(super) fn show_address(session: &Session, broker: i32, host: &mut String, port: &mut i32) -> bool {
@@ -112,9 +116,15 @@ pub(super) fn describe_configs(incoming: &Incoming, _: &mut Session) -> Outcome 
         for config in
             configs.filter(|config| ADDRESS_CONFIGS.contains(&config.name.as_str()) && config.value.is_some())
         {
-            (config.value, config.is_sensitive) = (None, true);
-            config.synonyms.iter_mut().for_each(|synonym| synonym.value = None);
+            let synonyms = config.synonyms.iter_mut().map(|synonym| &mut synonym.value);
+            synonyms.chain([&mut config.value]).flatten().for_each(|value| HIDDEN.clone_into(value));
         }
+    })
+}
+
+pub(super) fn describe_quorum(incoming: &Incoming, _: &mut Session) -> Outcome {
+    pass::<DescribeQuorumRequest>(incoming, |response, _| {
+        response.nodes.iter_mut().for_each(|node| node.listeners.clear());
     })
 }
 

@@ -33,6 +33,7 @@ pub(crate) fn request(incoming: &Incoming, session: &mut Session) -> Outcome {
         ApiKey::FIND_COORDINATOR => cluster::find_coordinator,
         ApiKey::DESCRIBE_CLUSTER => cluster::describe_cluster,
         ApiKey::DESCRIBE_CONFIGS => cluster::describe_configs,
+        ApiKey::DESCRIBE_QUORUM => cluster::describe_quorum,
         ApiKey::DESCRIBE_TOPIC_PARTITIONS => cluster::describe_topic_partitions,
         ApiKey::DELETE_TOPICS => cluster::delete_topics,
         ApiKey::PRODUCE => produce::produce,
