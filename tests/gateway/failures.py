@@ -22,7 +22,7 @@ FORWARD_NAMES = {
 
 
 def source_is_killed(suite: Suite) -> Result:
-    """After a failover, all consumers read every new record, and transactional producers go on."""
+    """After a failover, all consumers read every new record, and transactional producers continue."""
     began, stage = suite.set_up_applications(), suite.stage
     source = stage.active()
     target = stage.other(source)
@@ -216,7 +216,7 @@ def kills_at_every_step(suite: Suite) -> Result:
 
 
 def instances_restart_alone(suite: Suite) -> Result:
-    """All instances restart one by one while the standby and the daemon are down, and clients go on."""
+    """All instances restart one by one while the standby and the daemon are down, and clients continue."""
     stage = suite.stage
     # The standby is still down if this check follows a failover.
     if not suite.is_set_up or all(cluster.is_up() for cluster in stage.clusters):

@@ -85,10 +85,10 @@ class Workload:
                 raise Failure(*idle)
             return True
 
-        until("all applications to go on", all_work, seconds)
+        until("all applications to continue", all_work, seconds)
 
     def note_progress(self) -> None:
-        """Waits likewise, but leaves the roles that do not go on to the audit, so that a check can finish."""
+        """Waits likewise, but leaves the roles that do not continue to the audit, so that a check can finish."""
         since = time.time()
         try:
             self.await_progress()

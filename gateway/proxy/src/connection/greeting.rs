@@ -17,7 +17,7 @@ use crate::instance::{CurrentRoute, lock};
 use crate::metrics::Reason;
 use crate::tls::CertifiedClient;
 
-/// Clients give a connection up by themselves within this time.
+/// Clients give a connection up within this time.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// A broker whose machine is lost refuses nothing, and another one may be there.
 const ATTEMPT_LIMIT: Duration = Duration::from_secs(10);

@@ -26,7 +26,7 @@ keys! {
             /// The flow between whose clusters the gateway moves its clients.
             flow: String = String::new(), allowed: "a flow's id; empty: the first flow", example: "\"east--west\"";
             /// Bootstrap address for clients. Unless `advertised_host` has `{id}`, each broker is served at this port plus 1 plus its id.
-            listen: String = "127.0.0.1:19092".to_owned(), allowed: "host:port", example: "\"0.0.0.0:9092\"";
+            listen: String = "127.0.0.1:19292".to_owned(), allowed: "host:port", example: "\"0.0.0.0:9092\"";
             /// Host name that clients get for the brokers. With `{id}` in it, all brokers share one port, and TLS tells them apart.
             advertised_host: String = String::new(), allowed: "a host; empty: that of `listen`", example: "\"b{id}.kafka.example\"";
             /// Port at which clients reach `listen`, such as that of a load balancer.
