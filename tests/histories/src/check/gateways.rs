@@ -193,9 +193,11 @@ fn broken_transaction(facts: &Facts) -> Option<Failure> {
     gateways.transactions.iter().find_map(|transaction| {
         let is_read = |id: &RecordId| gateways.read.values().any(|read| read.contains(id));
         let shown = *transaction.records.iter().find(|id| visible.contains(id) || is_read(id))?;
-        // A commit that the new cluster refuses may have succeeded at the old one.
+        // A commit that the new cluster refuses may have succeeded at the old one. An instance that is cut off switches late.
+        let mut arrivals = gateways.sends.get(&shown).into_iter().flat_map(|sent| &sent.arrivals);
         let may_be_committed = transaction.ending == Ending::Refused
-            && gateways.switches_during(transaction.time.clone()).any(|switch| switch.is_failover);
+            && (gateways.switches_during(transaction.time.clone()).any(|switch| switch.is_failover)
+                || arrivals.any(|one| is_split_off(facts, *one)));
         if matches!(transaction.ending, Ending::Aborted | Ending::Refused) && !may_be_committed {
             let detail = format!("consumers get {}, whose transaction was aborted", facts.describe(shown));
             return Some(Failure::new(Symptom::AbortedRecordVisible, detail));
