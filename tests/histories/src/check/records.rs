@@ -243,6 +243,10 @@ fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -
         if written.may_repeat || written.is_optional || written.not_expected_at.contains(&id.site) {
             continue;
         }
+        // The response to a repeated batch has no offset. The checks of gateways judge the order of such a record.
+        if written.offset.is_none() && facts.gateways.sends.contains_key(&record) {
+            continue;
+        }
         if let Some(later) = newest.insert((&written.log, written.stay), record)
             && facts.records[later].offset > written.offset
             && !is_repeat_announced(facts, id, &written.log)
