@@ -151,7 +151,8 @@ fn reordered(facts: &Facts) -> Option<Failure> {
             // While the sites are split, a producer may write to both clusters in turn.
             let is_stray = sent.arrivals.iter().any(|one| is_split_off(facts, *one));
             let later = (!is_stray && seen.insert(id)).then(|| newest.insert(&sent.producer, id))??;
-            (later > id).then_some((id, later))
+            // The tail of a failover can only arrive behind the records that were written since.
+            (later > id && !is_left_behind(facts, id)).then_some((id, later))
         })?;
         let detail = format!(
             "{log_id} has {} after {}, although {} sent it first",
