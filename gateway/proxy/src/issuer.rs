@@ -120,3 +120,55 @@ impl Issuer {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use rustls::RootCertStore;
+    use rustls::pki_types::pem::PemObject;
+    use rustls::pki_types::{PrivateKeyDer, UnixTime};
+    use rustls::server::WebPkiClientVerifier;
+
+    use super::*;
+
+    fn self_signed(key: &str, subject: &str) -> Identity {
+        let arguments = format!("req -x509 -nodes -keyout - -subj {subject} -newkey {key}");
+        let pem = Command::new("openssl").args(arguments.split(' ')).output().expect("openssl").stdout;
+        Identity {
+            chain: vec![CertificateDer::from_pem_slice(&pem).expect("a certificate")],
+            key: PrivateKeyDer::from_pem_slice(&pem).expect("a key"),
+        }
+    }
+
+    #[test]
+    fn every_kind_of_authority_issues_a_short_lived_certificate_with_the_clients_subject() {
+        let client = self_signed("ed25519", "/DC=example/DC=shop/OU=a/OU=b/CN=billing");
+        let subject = Subject::of(&client.chain[0]).expect("a subject");
+        assert_eq!(subject.to_string(), "CN=billing,OU=b,OU=a,DC=shop,DC=example");
+        let curve = |name| format!("ec -pkeyopt ec_paramgen_curve:{name}");
+        for key in ["rsa:2048", "ed25519", &curve("P-256"), &curve("P-384"), &curve("P-521")] {
+            let (authority, mut roots) = (self_signed(key, "/CN=issuer"), RootCertStore::empty());
+            roots.add(authority.chain[0].clone()).expect("an authority");
+            let verifier =
+                WebPkiClientVerifier::builder_with_provider(roots.into(), default_provider().into());
+            let verifier = verifier.build().expect("a verifier");
+            let issued = Issuer::new(authority).expect("an issuer").issue(&subject).expect("a certificate");
+            let is_valid_after = |wait| {
+                let now = Duration::from_secs(UnixTime::now().as_secs());
+                verifier
+                    .verify_client_cert(&issued.chain[0], &[], UnixTime::since_unix_epoch(now + wait))
+                    .is_ok()
+            };
+            assert_eq!([Duration::ZERO, MARGIN * 2].map(is_valid_after), [true, false], "{key}");
+            assert_eq!(Subject::of(&issued.chain[0]).expect("a subject").0, subject.0, "{key}");
+        }
+    }
+
+    #[test]
+    fn a_key_that_belongs_to_another_certificate_is_refused() {
+        let [one, other] = [(); 2].map(|()| self_signed("ed25519", "/CN=issuer"));
+        let error = Issuer::new(Identity { chain: one.chain, key: other.key }).err().expect("an error");
+        assert!(error.starts_with("gateway.tls.issuer_key_file cannot issue"), "{error}");
+    }
+}

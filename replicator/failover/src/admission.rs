@@ -210,6 +210,18 @@ mod tests {
     }
 
     #[test]
+    fn not_even_force_splits_the_clients_of_a_gateway() {
+        let admission = Admission { gateway_topic: Some("orders".to_owned()), ..plain() };
+        for kind in [Promote, Failover, Failback] {
+            let single = Operation { topics: ["orders".to_owned()].into(), ..forced(by_move(kind)) };
+            assert_eq!(
+                admission.clone().admit(&single),
+                Err(Refusal::SplitsGateway { topic: "orders".to_owned() })
+            );
+        }
+    }
+
+    #[test]
     fn a_move_asks_about_the_records_that_wait_at_its_target() {
         let dropping = with(by_move(Promote), |options| options.unsent = Unsent::Drop);
         for (waiting_records, operation, expected) in [
