@@ -1,11 +1,13 @@
 //! The cluster of one term, and how its ids look to clients.
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use strait_failover::gateways::{Arrival, Directive, Term};
+use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 
-/// Where the connections of one term lead. It never changes: a switch closes these connections.
+/// Where the connections of one term lead. A switch closes these connections.
 #[derive(Debug)]
 pub struct Route {
     pub(crate) term: Term,
@@ -15,6 +17,8 @@ pub struct Route {
     real_ids: BTreeMap<Uuid, Uuid>,
     /// The name and the shown id, by the real id.
     by_real_id: BTreeMap<Uuid, (String, Uuid)>,
+    /// Whether clients may read the other topics that they have fetched by id, once their names are known.
+    readable: Mutex<BTreeMap<Uuid, Option<bool>>>,
 }
 
 impl Route {
@@ -28,6 +32,7 @@ impl Route {
             shown_cluster_id: directive.shown_cluster_id.clone().filter(|_| directive.term != Term::FIRST),
             real_ids: topics().map(|(_, ids)| (ids.shown, ids.real)).collect(),
             by_real_id: topics().map(|(name, ids)| (ids.real, (name.clone(), ids.shown))).collect(),
+            readable: Mutex::default(),
             arrival,
         }
     }
@@ -64,6 +69,36 @@ impl Route {
     /// The name of a topic in a message that has either its name or its real id. It is empty for a topic of this term.
     pub(crate) fn topic_name<'a>(&'a self, name: &'a str, real_id: Uuid) -> &'a str {
         self.by_real_id.get(&real_id).map_or(name, |(name, _)| name)
+    }
+
+    /// The error with which to withhold an existing topic from a fetch. One that is not copied has no name in the arrival, so the client
+    /// must try again until [`Self::name_topics`] has found it.
+    pub(crate) fn read_error(&self, name: &str, real_id: Uuid) -> Option<ErrorCode> {
+        let (name, guarded) = (self.topic_name(name, real_id), &self.arrival.with_other_offsets);
+        let is_readable = match name.is_empty() && !guarded.is_empty() {
+            true => *self.readable().entry(real_id).or_default(),
+            false => Some(!guarded.contains(name)),
+        };
+        is_readable.map_or(Some(ErrorCode::UNKNOWN_TOPIC_ID), |is_readable| {
+            (!is_readable).then_some(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+        })
+    }
+
+    fn readable(&self) -> MutexGuard<'_, BTreeMap<Uuid, Option<bool>>> {
+        self.readable.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The ids of the topics whose fetches wait for [`Self::name_topics`].
+    pub fn unnamed_topics(&self) -> Vec<Uuid> {
+        self.readable().iter().filter(|(_, is_readable)| is_readable.is_none()).map(|(id, _)| *id).collect()
+    }
+
+    /// Takes the names of all topics, which were listed after the ids in `asked` were noted.
+    pub fn name_topics<'a>(&self, asked: &[Uuid], topics: impl IntoIterator<Item = (&'a String, Uuid)>) {
+        let guarded = topics.into_iter().filter(|(name, _)| self.arrival.with_other_offsets.contains(*name));
+        let mut readable = self.readable();
+        readable.extend(asked.iter().map(|id| (*id, Some(true))));
+        readable.extend(guarded.map(|(_, id)| (id, Some(false))));
     }
 
     pub(crate) fn show_epoch(&self, epoch: &mut i32) {

@@ -179,12 +179,15 @@ impl<'a> Follower<'a> {
                 );
             }
         }
-        let unnamed = lock(&instance.usage).unnamed();
-        if !unnamed.is_empty()
-            && instance.traffic.current_route().is_some_and(|(route, _)| route.cluster() == brokers.alias)
+        if let Some((route, _)) =
+            instance.traffic.current_route().filter(|(route, _)| route.cluster() == brokers.alias)
         {
-            let metadata = cluster.refresh(None).await?;
-            lock(&instance.usage).name_topics(&unnamed, &metadata, unix_ms());
+            let (used, withheld) = (lock(&instance.usage).unnamed(), route.unnamed_topics());
+            if !used.is_empty() || !withheld.is_empty() {
+                let metadata = cluster.refresh(None).await?;
+                lock(&instance.usage).name_topics(&used, &metadata, unix_ms());
+                route.name_topics(&withheld, metadata.topics.iter().map(|(name, topic)| (name, topic.id)));
+            }
         }
         if self.offer_read_at.is_none_or(|at| at.elapsed() >= OFFER_INTERVAL) {
             // A broker that does not answer must not delay every renewal.
@@ -218,6 +221,11 @@ impl<'a> Follower<'a> {
             (RENEWALS.fetch_add(1, Ordering::Relaxed), confirmed, is_stopped);
         (presence.address, presence.connections, presence.clients) =
             (instance.address.clone(), instance.counters.connections(), instance.counters.busiest_clients());
+        for brokers in &instance.clusters {
+            let ids =
+                Vec::from_iter(brokers.ids().into_iter().filter(|id| instance.addresses.of(*id).is_none()));
+            presence.brokers_without_port.extend((!ids.is_empty()).then(|| (brokers.alias.clone(), ids)));
+        }
         written.push(presence.record(&instance.name));
         let key = |name| Key::Setting { flow: owner_of(&self.pair_id), name };
         let record = |(name, value)| {

@@ -28,6 +28,8 @@ use crate::tls::Tls;
 const BACKLOG: u32 = 4_096;
 /// A doubt is logged if it lasts this long, which a start with one cluster down does not.
 const DOUBT_INTERVAL: Duration = Duration::from_secs(3);
+/// A move whose daemon is running has ended its hold by then.
+const LONG_HOLD: Duration = Duration::from_secs(15);
 
 /// What the command line adds to the configuration.
 #[derive(Clone, Debug, Default)]
@@ -222,11 +224,15 @@ async fn log_doubts(instance: &Instance) {
     let mut logged = LastFailure::default();
     loop {
         sleep(DOUBT_INTERVAL).await;
-        let doubt = instance.traffic.look(Agreement::doubt);
+        let doubt = instance.traffic.look(Agreement::doubt).or_else(|| {
+            (instance.traffic.held_for() >= LONG_HOLD).then(|| {
+                format!("a move has held them for more than {LONG_HOLD:?}; if no daemon is running, start one to end that move")
+            })
+        });
         if let Some(reason) = doubt.as_ref().and_then(|doubt| logged.news(doubt)) {
             warn!(reason, "the gateway holds the writes of its clients");
         } else if doubt.is_none() && logged.end() {
-            info!("the gateway knows where clients work again");
+            info!("the gateway forwards the writes of its clients again");
         }
     }
 }

@@ -482,6 +482,22 @@ fn a_fetch_is_refused_for_an_earlier_term_and_for_a_topic_with_other_offsets() {
 }
 
 #[test]
+fn a_topic_that_is_fetched_by_an_unknown_id_is_withheld_until_its_name_is_known() {
+    for (name, expected) in [("audit", ErrorCode::TOPIC_AUTHORIZATION_FAILED), ("new", ErrorCode::NONE)] {
+        let (mut session, id) = (session(), Uuid([9; 16]));
+        let mut response = fetched("", ErrorCode::NONE, batch((7, 0), 0, false).bytes().to_vec());
+        response.responses[0].topic_id = id;
+        let route = Arc::clone(&session.route);
+        let mut error = || {
+            exchange(&mut session, &fetch(-1), 13, &response).response.responses[0].partitions[0].error_code
+        };
+        assert_eq!((error(), route.unnamed_topics()), (ErrorCode::UNKNOWN_TOPIC_ID.0, vec![id]));
+        route.name_topics(&[id], [(&name.to_owned(), id)]);
+        assert_eq!((error(), route.unnamed_topics()), (expected.0, Vec::new()));
+    }
+}
+
+#[test]
 fn an_epoch_ends_at_the_cut_only_if_a_failover_has_followed_it() {
     for (asked, code, expected) in [
         (3, ErrorCode::NONE, (3, 100)),

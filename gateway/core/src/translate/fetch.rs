@@ -71,8 +71,8 @@ fn show(response: &mut FetchResponse, session: &mut Session) {
             session.note_topic(&topic.topic, topic.topic_id);
         }
         let route = &session.route;
-        let has_other_offsets =
-            route.arrival.with_other_offsets.contains(route.topic_name(&topic.topic, topic.topic_id));
+        let exists = topic.partitions.iter().any(|one| one.error_code != ErrorCode::UNKNOWN_TOPIC_ID.0);
+        let withheld = exists.then(|| route.read_error(&topic.topic, topic.topic_id)).flatten();
         route.show_topic_id(&mut topic.topic_id);
         for partition in &mut topic.partitions {
             show_error(session, &mut partition.error_code);
@@ -81,9 +81,8 @@ fn show(response: &mut FetchResponse, session: &mut Session) {
             if session.addresses.of(partition.preferred_read_replica).is_none() {
                 partition.preferred_read_replica = -1;
             }
-            if has_other_offsets {
-                let (partition_index, error_code) =
-                    (partition.partition_index, ErrorCode::TOPIC_AUTHORIZATION_FAILED.0);
+            if let Some(ErrorCode(error_code)) = withheld {
+                let partition_index = partition.partition_index;
                 *partition = PartitionData {
                     partition_index,
                     error_code,

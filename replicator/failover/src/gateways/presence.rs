@@ -7,7 +7,7 @@ use strait_replicator_core::lease::{Lease, LeaseTerms};
 
 use super::{Order, Term};
 
-/// An instance that has been silent for this long is no longer shown, and no longer makes a move wait for gateways.
+/// An instance that has been silent or stopped for this long is no longer shown, and no longer makes a move wait for gateways.
 const FORGOTTEN_AFTER_MS: i64 = 15 * 60_000;
 
 /// The state of one instance.
@@ -31,6 +31,8 @@ pub struct Presence {
     pub reaches: BTreeSet<String>,
     /// The bootstrap address that it advertises.
     pub address: String,
+    /// By cluster: the ids of the brokers for which it has no port.
+    pub brokers_without_port: BTreeMap<String, Vec<i32>>,
     pub connections: usize,
     /// The client ids with the most connections, and their numbers.
     pub clients: BTreeMap<String, usize>,
@@ -42,8 +44,8 @@ impl Presence {
         !Lease::new(LeaseTerms::GATEWAY, self.at_ms).is_abandoned_at(now_ms)
     }
 
-    /// Whether the instance may still have clients.
+    /// Whether the instance may still have clients, or they may be waiting for its restart.
     pub fn counts_at(&self, now_ms: i64) -> bool {
-        !self.is_stopped && now_ms.saturating_sub(self.at_ms) < FORGOTTEN_AFTER_MS
+        now_ms.saturating_sub(self.at_ms) < FORGOTTEN_AFTER_MS
     }
 }

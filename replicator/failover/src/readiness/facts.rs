@@ -60,6 +60,8 @@ pub struct GatewayFacts {
     pub silent_instances: Vec<String>,
     /// Those that cannot reach the target.
     pub cut_off_instances: Vec<String>,
+    /// The clusters and ids of the brokers for which an instance has no port.
+    pub brokers_without_port: Vec<(String, i32)>,
     /// The number of topics that clients use.
     pub topics: usize,
     /// Those that lack equal names and offsets, each with what completes "The topic ...".

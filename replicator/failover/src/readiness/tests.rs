@@ -552,6 +552,12 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Gateways, Failure, "use audit, which is not copied", "offsets = \"same\"", |facts| {
             gateway(facts).unfit_topics.push(("audit".to_owned(), "is not copied to west".to_owned()));
         }),
+        (Check::Gateways, Failure, "have been stopped", "strait gateway", |facts| {
+            gateway(facts).instances = 0
+        }),
+        (Check::Gateways, Failure, "no port for broker 2 of west", "gateway.broker_ids", |facts| {
+            gateway(facts).brokers_without_port.push(("west".to_owned(), 2))
+        }),
         (Check::Gateways, Failure, "the group billing", "groups_exclude", |facts| {
             gateway(facts).unsynced_groups.push("billing".to_owned())
         }),
@@ -570,7 +576,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Gateways, Warning, "SCRAM users of west are not known", "evaluate", |facts| {
             gateway(facts).missing_users = Err("denied".to_owned())
         }),
-        (Check::Gateways, Warning, "b is silent", "start that instance", |facts| {
+        (Check::Gateways, Warning, "b is silent", "check that instance", |facts| {
             gateway(facts).silent_instances.push("b".to_owned())
         }),
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
@@ -663,6 +669,7 @@ fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
         instances: 2,
         silent_instances: Vec::new(),
         cut_off_instances: Vec::new(),
+        brokers_without_port: Vec::new(),
         topics: 1,
         unfit_topics: Vec::new(),
         unsynced_groups: Vec::new(),

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use strait_failover::gateways::{Phase, Presence, Usage};
 use strait_replicator_core::group::{GroupChoice, GroupKind, GroupSelection};
-use strait_replicator_core::lease::{Lease, LeaseTerms};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
@@ -22,6 +21,7 @@ pub struct GatewayStatus {
     /// The term of the move in which the gateway last changed clusters.
     pub term: u64,
     pub phase: Phase,
+    /// Empty if the last one was stopped within the last 15 minutes.
     pub instances: Vec<GatewayInstance>,
     /// The topics that its clients have used within the last hour.
     pub topics: Vec<String>,
@@ -46,6 +46,8 @@ pub struct GatewayInstance {
     pub cluster: Option<String>,
     /// The clusters that it can reach.
     pub reaches: Vec<String>,
+    /// By cluster: the ids of the brokers that `gateway.broker_ids` leaves out. Clients cannot reach them.
+    pub brokers_without_port: BTreeMap<String, Vec<i32>>,
     pub connections: usize,
     /// The connections of each client id, for the 20 with the most.
     pub clients: BTreeMap<String, usize>,
@@ -53,8 +55,9 @@ pub struct GatewayInstance {
 
 impl GatewayInstance {
     fn new(name: String, presence: Presence, now_ms: i64) -> Self {
-        let Presence { address, at_ms, cluster, reaches, connections, clients, .. } = presence;
-        let is_silent = Lease::new(LeaseTerms::GATEWAY, at_ms).is_abandoned_at(now_ms);
+        let is_silent = !presence.is_recent_at(now_ms);
+        let Presence { address, at_ms, cluster, reaches, brokers_without_port, connections, clients, .. } =
+            presence;
         Self {
             name,
             address,
@@ -62,6 +65,7 @@ impl GatewayInstance {
             is_silent,
             cluster,
             reaches: Vec::from_iter(reaches),
+            brokers_without_port,
             connections,
             clients,
         }
@@ -69,15 +73,17 @@ impl GatewayInstance {
 }
 
 impl FailoverContext {
-    /// The gateway of a flow's pair, unless it has no instances.
+    /// The gateway of a flow's pair, unless no instance has been running lately.
     pub(super) fn gateway_of(&self, flow: &Flow) -> Result<Option<(GatewayStatus, Usage)>, String> {
         let (board, now_ms) = (self.control.gateway_board(flow), unix_ms());
-        let present = board.presences().into_iter().filter(|(_, presence)| presence.counts_at(now_ms));
-        let instances =
-            Vec::from_iter(present.map(|(name, presence)| GatewayInstance::new(name, presence, now_ms)));
-        if instances.is_empty() {
+        let mut presences = board.presences();
+        presences.retain(|_, presence| presence.counts_at(now_ms));
+        if presences.is_empty() {
             return Ok(None);
         }
+        let running = presences.into_iter().filter(|(_, presence)| !presence.is_stopped);
+        let instances =
+            Vec::from_iter(running.map(|(name, presence)| GatewayInstance::new(name, presence, now_ms)));
         let Some(directive) = board.directive().map_err(|damaged| damaged.to_string())? else {
             return Ok(None);
         };

@@ -16,6 +16,18 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         }
         None => return String::new(),
     };
+    if gateway.instances == 0 {
+        findings.failure(
+            "all instances of the gateway have been stopped, so its clients cannot reach Kafka".to_owned(),
+            "start `strait gateway`; if it is no longer used, Strait forgets it after 15 min",
+        );
+    }
+    for (cluster, id) in &gateway.brokers_without_port {
+        findings.failure(
+            format!("the gateway has no port for broker {id} of {cluster}, so its clients cannot reach that broker"),
+            "add that id to gateway.broker_ids, and restart the instances",
+        );
+    }
     for (topic, reason) in &gateway.unfit_topics {
         findings.failure(
             format!("the gateway's clients use {topic}, which {reason}"),
@@ -59,7 +71,7 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
     for instance in &gateway.silent_instances {
         findings.warning(
             format!("the gateway instance {instance} is silent, so a move first waits 8 s for it"),
-            "start that instance again, or wait until Strait forgets it",
+            "check that instance; if it is gone, another one that runs for 2 min removes it from the list",
         );
     }
     format!(

@@ -224,8 +224,10 @@ impl Runner {
         loop {
             if left_for_clients() == Some(Duration::ZERO) {
                 let waits_for = Some(&self.operation.waits_for).filter(|reason| !reason.is_empty());
-                let cause = waits_for.map_or(String::new(), |reason| format!(": {reason}"));
-                return Ok(Attempts::Over(format!("the gateway's clients cannot be held any longer{cause}")));
+                let cause = waits_for.map_or("the steps since hold_gateways took too long; see the report for their times, and try again", String::as_str);
+                return Ok(Attempts::Over(format!(
+                    "the gateway's clients cannot be held any longer: {cause}"
+                )));
             }
             let found_before = self.findings.clone();
             let tried =

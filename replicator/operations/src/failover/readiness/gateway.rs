@@ -22,6 +22,7 @@ pub(super) async fn look(
     };
     let (mut unfit, (_, mut unsynced_groups)) =
         (unfit_topics(flow, &gateway.topics), synced_groups(flow, &usage));
+    let all_unfit = unfit.len();
     // A topic that was deleted, and a group that has no members any more, keep nobody from moving.
     if !unfit.is_empty() || !unsynced_groups.is_empty() {
         let names = Vec::from_iter(unfit.keys().cloned());
@@ -40,12 +41,17 @@ pub(super) async fn look(
     let names = |is_named: &dyn Fn(&GatewayInstance) -> bool| {
         gateway.instances.iter().filter(|one| is_named(one)).map(|one| one.name.clone()).collect()
     };
+    let running = gateway.instances.iter().filter(|one| !one.is_silent);
+    let without_port = running
+        .flat_map(|one| &one.brokers_without_port)
+        .flat_map(|(cluster, ids)| ids.iter().map(|id| (cluster.clone(), *id)));
     let term = context.active_record(flow).ok().flatten().map_or(0, |record| record.term);
     Some(Ok(GatewayFacts {
         instances: gateway.instances.len(),
         silent_instances: names(&|one| one.is_silent),
         cut_off_instances: names(&|one| !one.is_silent && !one.reaches.contains(&flow.target)),
-        topics: gateway.topics.len(),
+        brokers_without_port: Vec::from_iter(BTreeSet::from_iter(without_port)),
+        topics: gateway.topics.len() - (all_unfit - unfit.len()),
         unfit_topics: unfit.into_iter().collect(),
         unsynced_groups,
         missing_users,

@@ -42,8 +42,7 @@ pub(super) async fn describe(
         before.next(topics.map(|(name, topic)| (name, topic.id, source_ids.get(name).copied())));
 
     // A way back that has never run selects fewer topics than have equal offsets, so either flow can vouch for one.
-    arrival.with_other_offsets =
-        usage.topics.into_keys().filter(|topic| metadata.topics.contains_key(topic)).collect();
+    arrival.with_other_offsets = usage.topics.into_keys().collect();
     for flow in [steps.context.applied_flow(&flow.reversed().id()), Some(flow)].into_iter().flatten() {
         arrival.with_other_offsets =
             unfit_topics(&with_moved_topics(flow), &arrival.with_other_offsets).into_keys().collect();

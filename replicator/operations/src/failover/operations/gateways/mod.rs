@@ -203,6 +203,12 @@ impl<'a> GatewaySteps<'a> {
                 (seated.seats, seated.rejoining_clients, before.last_uncarried);
             arrival.moved_groups =
                 self.move_groups(&arrival.seats.keys().cloned().collect(), findings).await?;
+            // Nobody knows how far their members had read beyond their commits.
+            for moved in
+                findings.groups.iter_mut().filter(|moved| seated.rejoining_groups.contains(&moved.group))
+            {
+                moved.replayed = None;
+            }
         }
         self.directives.store_arrival(&operation.id, &arrival, &alias).await?;
         changed(match is_planned {

@@ -29,6 +29,7 @@ const MOST_SEATS: usize = 2_000;
 #[derive(Clone, Default)]
 pub(super) struct Seated {
     pub(super) seats: BTreeMap<String, Seats>,
+    pub(super) rejoining_groups: Vec<String>,
     pub(super) rejoining_clients: BTreeSet<String>,
     /// For the report: the groups that rebalance, and why.
     pub(super) notes: Vec<String>,
@@ -125,7 +126,7 @@ async fn carry_groups(
         members.client_ids().iter().for_each(|id| _ = carried.rejoining_clients.remove(id));
     }
     members::remove(new, &failed).await.map_err(|error| error.to_string())?;
-    Ok(carried)
+    Ok(Seated { rejoining_groups: failed, ..carried })
 }
 
 /// The offsets that are the same at the other side. A group keeps those of topics that it no longer reads, which the flow syncs.
