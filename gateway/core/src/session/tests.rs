@@ -261,16 +261,16 @@ fn clients_are_offered_what_the_gateway_and_both_clusters_support() {
         min_version_level: 2,
     };
     let (mut session, mut offer) = (session(), Offer::default());
-    offer.versions = [(0, (0, 11)), (1, (0, 99)), (55, (0, 2)), (76, (1, 1))].into();
+    offer.versions = [(0, (0, 11)), (1, (0, 99)), (24, (0, 5)), (76, (1, 1))].into();
     offer.features = [("transaction.version".to_owned(), 1)].into();
     session.offer = Some(Arc::new(offer));
     let answer = ApiVersionsResponse {
-        api_keys: vec![api(0, 0, 13), api(1, 0, 99), api(55, 0, 2), api(68, 0, 1), api(76, 1, 1)],
+        api_keys: vec![api(0, 0, 13), api(1, 0, 99), api(24, 0, 5), api(68, 0, 1), api(76, 1, 1)],
         finalized_features: vec![feature("transaction.version"), feature("group.version")],
         ..Default::default()
     };
     let response = exchange(&mut session, &ApiVersionsRequest::default(), 4, &answer).response;
-    assert_eq!(response.api_keys, [api(0, 0, 11), api(1, 4, 18), api(55, 0, 1)]);
+    assert_eq!(response.api_keys, [api(0, 0, 11), api(1, 4, 18), api(24, 0, 3)]);
     assert_eq!(
         Vec::from_iter(
             response.finalized_features.iter().map(|one| (one.name.as_str(), one.max_version_level))
