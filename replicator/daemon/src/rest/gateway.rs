@@ -33,8 +33,9 @@ async fn get_gateway(
     match operations.gateway(&flow) {
         Ok(Some(gateway)) => Ok(Json(gateway)),
         Ok(None) => {
-            let detail =
-                format!("as far as this daemon knows, no `strait gateway` has served the clusters of flow {flow} in the last 15 min");
+            let detail = format!(
+                "as far as this daemon knows, no `strait gateway` has served the clusters of flow {flow} in the last 15 min"
+            );
             Err(Problem::new(StatusCode::NOT_FOUND, "gateway-not-found", "No such gateway", detail))
         }
         Err(OperationError::NoFlow(_)) => Err(Problem::not_found("flow", &flow)),

@@ -35,7 +35,7 @@ keys! {
             broker_ids: String = "0-15".to_owned(), allowed: BROKER_IDS, example: "\"1-3,101-103\"";
             /// Address for health checks and metrics. The other keys of `[http]` apply to it too.
             http_listen: String = "127.0.0.1:8082".to_owned(), allowed: "host:port", example: "\"0.0.0.0:8082\"";
-            /// Time from SIGTERM until the gateway stops accepting connections, in which a load balancer can notice that it is not ready.
+            /// Time from SIGTERM until the gateway stops accepting connections. It lets a load balancer notice that it is not ready.
             shutdown_delay_ms: u64 = 0, range: 0..=600_000, example: "10000";
             /// Most client connections of one instance. Each needs two open files.
             max_connections: usize = 20_000, range: 1..=1_000_000, example: "50000";
