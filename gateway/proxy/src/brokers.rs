@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_client::{ClientConfig, ClientError, Cluster};
 use strait_failover::gateways::Offer;
-use strait_gateway_core::EarlyBatch;
+use strait_gateway_core::{Addresses, EarlyBatch};
 use strait_wire::codec::Message;
 use strait_wire::message::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::watch;
@@ -45,6 +45,11 @@ impl Brokers {
 
     pub(crate) fn ids(&self) -> Vec<i32> {
         self.addresses.borrow().keys().copied().collect()
+    }
+
+    /// The brokers that clients cannot reach, because the gateway has no port for their ids.
+    pub(crate) fn ids_without_port(&self, addresses: &Addresses) -> Vec<i32> {
+        self.ids().into_iter().filter(|id| addresses.of(*id).is_none()).collect()
     }
 
     /// The address of the `wanted` broker. For a bootstrap connection, or for an id that the cluster lacks, each `turn` gives another

@@ -171,7 +171,7 @@ impl<'a> Follower<'a> {
         brokers.refresh(cluster).await?;
         if std::mem::replace(&mut self.listed, brokers.ids()) != self.listed {
             self.offer_read_at = None;
-            for broker in self.listed.iter().copied().filter(|id| instance.addresses.of(*id).is_none()) {
+            for broker in brokers.ids_without_port(&instance.addresses) {
                 warn!(
                     cluster = brokers.alias,
                     broker,
@@ -222,8 +222,7 @@ impl<'a> Follower<'a> {
         (presence.address, presence.connections, presence.clients) =
             (instance.address.clone(), instance.counters.connections(), instance.counters.busiest_clients());
         for brokers in &instance.clusters {
-            let ids =
-                Vec::from_iter(brokers.ids().into_iter().filter(|id| instance.addresses.of(*id).is_none()));
+            let ids = brokers.ids_without_port(&instance.addresses);
             presence.brokers_without_port.extend((!ids.is_empty()).then(|| (brokers.alias.clone(), ids)));
         }
         written.push(presence.record(&instance.name));

@@ -193,14 +193,13 @@ pub(crate) fn collect(instance: &Instance, (flow, max_connections): (&str, usize
             );
         }
     }
-    let ids = BTreeSet::from_iter(instance.clusters.iter().flat_map(|brokers| brokers.ids()));
-    if !ids.is_empty() {
-        let without_port = ids.into_iter().filter(|id| instance.addresses.of(*id).is_none()).count();
+    if instance.clusters.iter().any(|brokers| !brokers.ids().is_empty()) {
+        let ids = instance.clusters.iter().flat_map(|brokers| brokers.ids_without_port(&instance.addresses));
         add(
             "strait_gateway_brokers_without_port",
             "Broker ids of either cluster that are not in gateway.broker_ids.",
             None,
-            without_port as f64,
+            BTreeSet::from_iter(ids).len() as f64,
         );
     }
     for (name, memory) in [("requests", &instance.memory.requests), ("responses", &instance.memory.responses)]
