@@ -1,4 +1,4 @@
-//! HTTP server, who may call it, health, problem details and metrics for both halves.
+//! The HTTP server with its access control, health, problem details and metrics, and the settings of outgoing requests.
 
 // Files that are read again when they change.
 mod reload;
@@ -18,12 +18,15 @@ mod metrics;
 mod commit;
 // Version, CPU and memory.
 mod process;
+// The settings of outgoing requests.
+mod client;
 // Metrics pushed to an OpenTelemetry receiver.
 mod otlp;
 
 pub use access::{
     Access, AccessError, AccessSettings, Audit, AuditEntry, AuditedChange, AuditedChanges, Caller, Need, Role,
 };
+pub use client::{client_config, is_https, system_authorities};
 pub use commit::{commit, set_commit};
 pub use health::health;
 pub use metrics::{Families, Kind, Registry, metrics};

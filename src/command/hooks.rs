@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use strait_replicator::{Hook, HookEvent};
 
-use super::daemon::public_agent;
+use super::daemon::agent;
 use crate::Failure;
 
 /// An operation waits at most this long for each hook.
@@ -84,7 +84,6 @@ fn run(program: &Path, event: &HookEvent) -> Result<(), String> {
 }
 
 fn post(url: &str, event: &HookEvent) -> Result<(), String> {
-    let status =
-        public_agent(url, LIMIT).post(url).send_json(event).map_err(|error| error.to_string())?.status();
+    let status = agent(url, LIMIT).post(url).send_json(event).map_err(|error| error.to_string())?.status();
     if status.is_success() { Ok(()) } else { Err(format!("it answered {status}")) }
 }

@@ -151,6 +151,20 @@ fn this_machine_is_not_asked_through_a_proxy() {
 }
 
 #[test]
+fn a_change_that_is_redirected_does_not_count_as_made() {
+    let (elsewhere, _asked_elsewhere) = replicator();
+    let (address, _asked) = serve(move |[line, ..]| {
+        let path = line.split(' ').nth(1).expect("a path");
+        (format!("301 Moved Permanently\r\nLocation: http://{elsewhere}{path}"), String::new())
+    });
+    let run = |arguments: &[&str]| strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
+    let listed = run(&["flow", "list"]);
+    assert!(listed.status.success(), "{}", said(&listed));
+    let paused = run(&["flow", "pause", "east--west"]);
+    assert!(!paused.status.success() && said(&paused).contains("301"), "{}", said(&paused));
+}
+
+#[test]
 fn a_table_fits_80_letters() {
     let (address, _questions) = replicator();
     let printed = |arguments: &[&str]| {

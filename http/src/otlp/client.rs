@@ -1,17 +1,14 @@
 //! Posts export requests to an OTLP/HTTP receiver. Blocks.
 
-use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderName, HeaderValue, Uri, header};
-use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use serde_json::Value;
 use ureq::Agent;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use super::OtlpError;
+use crate::client::{client_config, is_https, system_authorities};
 use crate::reload::Source;
 
 const PATH: &str = "/v1/metrics";
@@ -37,11 +34,12 @@ impl Client {
         mut authorities: Vec<CertificateDer<'static>>,
     ) -> Result<Self, OtlpError> {
         let url = metrics_url(endpoint).ok_or(OtlpError::Endpoint)?;
-        if url.scheme_str() == Some("https") && authorities.is_empty() {
-            authorities = rustls_native_certs::load_native_certs().certs;
+        if is_https(endpoint) && authorities.is_empty() {
+            authorities = system_authorities(endpoint);
             authorities.first().ok_or(OtlpError::NoAuthorities)?;
         }
-        let client = Self { agent: agent(&url, &authorities), url, headers };
+        let agent = client_config(endpoint, &authorities, None).timeout_global(Some(TIMEOUT)).build().into();
+        let client = Self { agent, url, headers };
         client.headers().map_err(OtlpError::Headers)?;
         Ok(client)
     }
@@ -81,21 +79,6 @@ impl Client {
             _ => Err(format!("the OTLP receiver responded with {status}: {body:.LOGGED_CHARACTERS$}")),
         }
     }
-}
-
-/// Follows no redirect, which would take the headers' secrets elsewhere.
-fn agent(url: &Uri, authorities: &[CertificateDer<'_>]) -> Agent {
-    let roots = authorities.iter().map(|authority| Certificate::from_der(authority).to_owned());
-    let tls = TlsConfig::builder().root_certs(RootCerts::from(roots));
-    let config = Agent::config_builder()
-        .tls_config(tls.unversioned_rustls_crypto_provider(Arc::new(default_provider())).build())
-        .user_agent(concat!("strait/", env!("CARGO_PKG_VERSION")))
-        .http_status_as_error(false)
-        .max_redirects(0)
-        .timeout_global(Some(TIMEOUT));
-    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-    let is_loopback = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-    if is_loopback { config.proxy(None) } else { config }.build().into()
 }
 
 /// The URL is logged, so it must have no place for a secret.

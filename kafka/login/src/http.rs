@@ -1,15 +1,13 @@
 //! Blocking requests to token endpoints and metadata services. Errors name the service and never contain a secret.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use rustls::crypto::aws_lc_rs::default_provider;
 use serde_json::Value;
 use strait_client::{LoginError, Secret, Store};
+use strait_http::{client_config, is_https, system_authorities};
 use ureq::http::Uri;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// A metadata service is on the same host, and a machine without one does not answer at all.
@@ -97,25 +95,12 @@ impl<'a> Request<'a> {
 
     fn agent(&self) -> Result<ureq::Agent, LoginError> {
         let authorities = match self.trust {
-            _ if !self.url.starts_with("https://") => Vec::new(),
-            Some(store) => store.trusted()?,
-            None => rustls_native_certs::load_native_certs().certs,
+            Some(store) if is_https(self.url) => store.trusted()?,
+            _ => system_authorities(self.url),
         };
-        let authorities = authorities.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
-        let tls = TlsConfig::builder()
-            .root_certs(RootCerts::Specific(Arc::new(authorities)))
-            .unversioned_rustls_crypto_provider(Arc::new(default_provider()));
-        // A redirect could carry the credentials to another server.
-        let mut config = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .max_redirects(0)
-            .timeout_global(Some(TIMEOUT))
-            .tls_config(tls.build());
+        let mut config = client_config(self.url, &authorities, None).timeout_global(Some(TIMEOUT));
         if self.is_metadata {
-            config = config.timeout_connect(Some(METADATA_CONNECT_TIMEOUT));
-        }
-        if self.is_metadata || is_loopback(&host_of(self.url)) {
-            config = config.proxy(None);
+            config = config.timeout_connect(Some(METADATA_CONNECT_TIMEOUT)).proxy(None);
         }
         Ok(config.build().into())
     }

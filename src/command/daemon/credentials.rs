@@ -1,12 +1,11 @@
 //! What `strait` shows to a replicator's HTTP server, and which certificates it trusts.
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 
 use anyhow::anyhow;
-use rustls::crypto::aws_lc_rs::default_provider;
+use rustls::pki_types::CertificateDer;
 use strait_client::{Secret, SecretSource, Store};
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use strait_http::{is_https, system_authorities};
 
 use super::address::Given;
 use crate::Failure;
@@ -48,31 +47,23 @@ impl Credentials {
         Ok(Some(Secret::new(format!("Bearer {token}"))))
     }
 
-    /// How the certificate of `address` is checked.
-    pub(super) fn tls(&self, address: &str) -> Result<TlsConfig, Failure> {
-        let is_needed = address.get(..8).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https://"));
-        Ok(trusting(if is_needed { authorities(self.ca_file.as_deref())? } else { Vec::new() }))
-    }
-}
-
-/// Trusts these authorities.
-pub(super) fn trusting(authorities: Vec<Certificate<'static>>) -> TlsConfig {
-    let builder = TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(authorities)));
-    builder.unversioned_rustls_crypto_provider(Arc::new(default_provider())).build()
-}
-
-pub(super) fn authorities(file: Option<&Path>) -> Result<Vec<Certificate<'static>>, Failure> {
-    let found = match file {
-        Some(file) => {
-            let store = Store { file: file.to_owned(), password: None };
-            store.trusted().map_err(|error| Failure::Failed(error.into()))?
+    /// The authorities that may have signed the certificate of `address`.
+    pub(super) fn authorities(&self, address: &str) -> Result<Vec<CertificateDer<'static>>, Failure> {
+        if !is_https(address) {
+            return Ok(Vec::new());
         }
-        None => rustls_native_certs::load_native_certs().certs,
-    };
-    if found.is_empty() {
-        return Err(Failure::Failed(anyhow!(
-            "the system has no trusted certificates; name a CA file with --ca-file"
-        )));
+        let found = match &self.ca_file {
+            Some(file) => {
+                let store = Store { file: file.clone(), password: None };
+                store.trusted().map_err(|error| Failure::Failed(error.into()))?
+            }
+            None => system_authorities(address),
+        };
+        if found.is_empty() {
+            return Err(Failure::Failed(anyhow!(
+                "the system has no trusted certificates; name a CA file with --ca-file"
+            )));
+        }
+        Ok(found)
     }
-    Ok(found.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect())
 }

@@ -1,19 +1,19 @@
 //! How a running replicator is asked over HTTP, and what is said where it does not answer.
 
 use std::io::{BufRead, BufReader, Read};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::anyhow;
+use rustls::pki_types::CertificateDer;
 use serde_json::Value;
 use strait_client::Secret;
+use strait_http::{client_config, system_authorities};
 use ureq::Body;
 use ureq::http::header::AUTHORIZATION;
 use ureq::http::response::Parts;
-use ureq::http::{Response, StatusCode, Uri};
-use ureq::tls::TlsConfig;
+use ureq::http::{Response, StatusCode};
 
-use super::credentials::{Credentials, authorities, trusting};
+use super::credentials::Credentials;
 use super::problem::failure;
 use crate::{Cause, Failure};
 
@@ -25,37 +25,13 @@ pub(super) const ASKED_WITHIN: Duration = Duration::from_secs(300);
 const LONGEST_ANSWER: u64 = 1 << 30;
 /// Bytes of a line in an answer that does not end.
 const LONGEST_LINE: u64 = 16 << 20;
+/// A proxy in front of the replicator may redirect. The token is not sent to the new address.
+const MOST_REDIRECTS: u32 = 10;
 const FLOW_NOT_FOUND: &str = "urn:strait:problem:flow-not-found";
 
-/// An HTTP client for `address`, which is asked directly where it is on this machine, whatever proxy is set.
+/// An HTTP client for `address`, which trusts the system's authorities.
 pub(in crate::command) fn agent(address: &str, within: Duration) -> ureq::Agent {
-    agent_with(address, Some(within), trusting(Vec::new()))
-}
-
-/// The same for an address of the user's, whose certificate one of the system's authorities has signed.
-pub(in crate::command) fn public_agent(address: &str, within: Duration) -> ureq::Agent {
-    agent_with(address, Some(within), trusting(authorities(None).unwrap_or_default()))
-}
-
-/// Without a limit for all of the answer its begin still has one.
-fn agent_with(address: &str, within: Option<Duration>, tls: TlsConfig) -> ureq::Agent {
-    let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(within);
-    let begin = within.unwrap_or(KNOWN_WITHIN);
-    let config = config.timeout_connect(Some(begin)).timeout_recv_response(Some(begin));
-    let config = config.tls_config(tls);
-    match is_loopback(address) {
-        true => config.proxy(None).build().into(),
-        false => config.build().into(),
-    }
-}
-
-fn is_loopback(address: &str) -> bool {
-    let uri: Option<Uri> = address.parse().ok();
-    let host = uri.as_ref().and_then(Uri::host).unwrap_or_default().to_ascii_lowercase();
-    match host.trim_matches(['[', ']']).parse::<IpAddr>() {
-        Ok(ip) => ip.is_loopback() || ip.is_unspecified(),
-        Err(_) => host == "localhost" || host.ends_with(".localhost"),
-    }
+    client_config(address, &system_authorities(address), None).timeout_global(Some(within)).build().into()
 }
 
 /// A colon stays: paths such as `groups:sync` have one.
@@ -106,13 +82,13 @@ pub(super) struct Server {
     /// With its scheme.
     address: String,
     authorization: Option<Secret>,
-    tls: TlsConfig,
+    authorities: Vec<CertificateDer<'static>>,
 }
 
 impl Server {
     pub(super) fn new(address: String, credentials: &Credentials) -> Result<Self, Failure> {
-        let (authorization, tls) = (credentials.authorization()?, credentials.tls(&address)?);
-        Ok(Self { address, authorization, tls })
+        let (authorization, authorities) = (credentials.authorization()?, credentials.authorities(&address)?);
+        Ok(Self { address, authorization, authorities })
     }
 
     /// Asks once.
@@ -133,7 +109,7 @@ impl Server {
 
     fn answer(&self, request: &Request, within: Duration) -> Result<(Parts, String), Failure> {
         let (address, url) = (&self.address, request.url(&self.address));
-        let agent = agent_with(address, Some(within), self.tls.clone());
+        let agent = self.agent(request, Some(within));
         let response =
             self.send(&agent, &url, request).map_err(|error| unanswered(address, &agent, &error))?;
         let (head, mut body) = response.into_parts();
@@ -152,7 +128,7 @@ impl Server {
         line: &mut dyn FnMut(&str) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let (address, url) = (&self.address, request.url(&self.address));
-        let agent = agent_with(address, None, self.tls.clone());
+        let agent = self.agent(request, None);
         let unanswered = |error: ureq::Error| unanswered(address, &agent, &error);
         let mut response = self.send(&agent, &url, request).map_err(unanswered)?;
         let status = response.status();
@@ -172,6 +148,15 @@ impl Server {
             };
             line(String::from_utf8_lossy(whole).trim_end_matches('\r'))?;
         }
+    }
+
+    /// Even if the whole response has no time limit, its beginning has one.
+    fn agent(&self, request: &Request, within: Option<Duration>) -> ureq::Agent {
+        // A redirect turns any other request into a GET, whose success would be taken for that of the change.
+        let redirects = if request.method == "GET" { MOST_REDIRECTS } else { 0 };
+        let begin = Some(within.unwrap_or(KNOWN_WITHIN));
+        let config = client_config(&self.address, &self.authorities, None).max_redirects(redirects);
+        config.timeout_global(within).timeout_connect(begin).timeout_recv_response(begin).build().into()
     }
 
     /// What an answer with an error says.
@@ -276,21 +261,5 @@ mod tests {
         let query = vec![("dry_run", "true"), ("reason", "ticket 7 & more")];
         let request = Request { query, ..Request::get(&["v1", "flows"]) };
         assert_eq!(request.url("http://a"), "http://a/v1/flows?dry_run=true&reason=ticket%207%20%26%20more");
-    }
-
-    #[test]
-    fn this_machine_is_asked_without_a_proxy() {
-        for (address, is_here) in [
-            ("http://127.0.0.1:8080", true),
-            ("http://127.1.2.3", true),
-            ("http://LOCALHOST:80", true),
-            ("http://[::1]:8080", true),
-            ("http://0.0.0.0:8080", true),
-            ("http://10.0.0.1:8080", false),
-            ("http://localhost.example:8080", false),
-            ("nonsense nonsense", false),
-        ] {
-            assert_eq!(is_loopback(address), is_here, "{address}");
-        }
     }
 }

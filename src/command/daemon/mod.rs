@@ -31,7 +31,7 @@ use http::Server;
 pub(super) use address::checked_address;
 pub(super) use change::{ChangeArguments, change_rows, show_change};
 pub(super) use flow_state::{failover_note, shown_state};
-pub(super) use http::{Answer, Request, agent, public_agent};
+pub(super) use http::{Answer, Request, agent};
 pub(super) use values::show_values;
 pub(super) use wait::WaitArguments;
 pub(super) use watch::WatchArguments;

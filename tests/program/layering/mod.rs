@@ -24,7 +24,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-wire", &["strait-wire-derive"]),
     ("strait-client", &["strait-wire"]),
     ("strait-gssapi", &[]),
-    ("strait-login", &["strait-client", "strait-gssapi"]),
+    ("strait-login", &["strait-client", "strait-gssapi", "strait-http"]),
     ("strait-server", &["strait-wire"]),
     ("strait-http", &[]),
     ("strait-gateway-core", &["strait-failover", "strait-replicator-core", "strait-wire"]),

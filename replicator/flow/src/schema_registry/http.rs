@@ -1,22 +1,21 @@
 //! Requests to a registry over HTTP.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::PrivateKeyDer;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use strait_client::{Identity, SecretSource};
+use strait_http::{client_config, system_authorities};
 use strait_login::TokenSource;
 use tokio::sync::oneshot;
 use tokio::time::sleep_until;
 use ureq::Agent;
-use ureq::http::{Method, Request, Uri};
-use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
+use ureq::http::{Method, Request};
+use ureq::tls::{Certificate, ClientCert, PrivateKey};
 
 use super::memory::SharedMemory;
 use crate::configuration::SchemaRegistry;
@@ -237,30 +236,14 @@ impl Http {
     }
 }
 
-/// It follows no redirect, which would take the credentials elsewhere.
 fn agent(settings: &SchemaRegistry) -> Result<Agent, String> {
-    let url: Uri = settings.url.parse().map_err(|error| format!("url: {error}"))?;
     let authorities = match settings.truststore() {
         Some(store) => store.trusted().map_err(|error| error.to_string())?,
-        None if url.scheme_str() == Some("https") => rustls_native_certs::load_native_certs().certs,
-        None => Vec::new(),
+        None => system_authorities(&settings.url),
     };
-    let roots = authorities.iter().map(|authority| Certificate::from_der(authority).to_owned());
     let identity = settings.identity().map_err(|error| error.to_string())?;
-    let tls = TlsConfig::builder()
-        .root_certs(RootCerts::from(roots))
-        .client_cert(identity.map(client_certificate).transpose()?)
-        .unversioned_rustls_crypto_provider(Arc::new(default_provider()));
-    let config = Agent::config_builder()
-        .tls_config(tls.build())
-        .user_agent(concat!("strait/", env!("CARGO_PKG_VERSION")))
-        .http_status_as_error(false)
-        .max_redirects(0)
-        .timeout_connect(Some(CONNECT_TIMEOUT))
-        .timeout_global(Some(TIMEOUT));
-    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-    let is_loopback = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-    Ok(if is_loopback { config.proxy(None) } else { config }.build().into())
+    let config = client_config(&settings.url, &authorities, identity.map(client_certificate).transpose()?);
+    Ok(config.timeout_connect(Some(CONNECT_TIMEOUT)).timeout_global(Some(TIMEOUT)).build().into())
 }
 
 /// The HTTP client takes a private key only as PEM.

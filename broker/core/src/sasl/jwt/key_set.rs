@@ -1,10 +1,7 @@
 //! Public keys in JSON (RFC 7517, 7518): RSA, and elliptic curves of 256 bits.
 
-use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_FIXED, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents, UnparsedPublicKey,
-};
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, PublicKeyUse};
+use jsonwebtoken::{Algorithm, DecodingKey};
 use serde_json::Value;
 
 use super::JwtError;
@@ -27,17 +24,8 @@ pub struct KeySet {
 #[derive(Clone, Debug)]
 struct Key {
     id: Option<String>,
-    material: Material,
-}
-
-#[derive(Clone, Debug)]
-enum Material {
-    Rsa {
-        modulus: Vec<u8>,
-        exponent: Vec<u8>,
-    },
-    /// An uncompressed point.
-    P256(Vec<u8>),
+    algorithm: Algorithm,
+    material: DecodingKey,
 }
 
 impl KeySet {
@@ -56,53 +44,34 @@ impl KeySet {
         &self,
         (algorithm, key_id): (&str, Option<&str>),
         signed: &[u8],
-        signature: &[u8],
+        signature: &str,
     ) -> Result<(), JwtError> {
-        if !["RS256", "ES256"].contains(&algorithm) {
+        let Ok(algorithm @ (Algorithm::RS256 | Algorithm::ES256)) = algorithm.parse() else {
             return Err(JwtError::Algorithm { found: algorithm.to_owned() });
-        }
-        let is_meant = |key: &&Key| key_id.is_none() || key.id.as_deref() == key_id;
-        let mut meant = self.keys.iter().filter(is_meant);
-        match meant.any(|key| key.material.verifies(algorithm, signed, signature)) {
-            true => Ok(()),
-            false => Err(JwtError::Signature),
-        }
+        };
+        let is_meant =
+            |key: &&Key| key.algorithm == algorithm && (key_id.is_none() || key.id.as_deref() == key_id);
+        let has_signed = |key: &Key| {
+            jsonwebtoken::crypto::verify(signature, signed, &key.material, algorithm).unwrap_or(false)
+        };
+        if self.keys.iter().filter(is_meant).any(has_signed) { Ok(()) } else { Err(JwtError::Signature) }
     }
 }
 
 impl Key {
     fn read(json: &Value) -> Option<Self> {
-        let text = |name: &str| json.get(name).and_then(Value::as_str);
-        let bytes = |name: &str| URL_SAFE_NO_PAD.decode(text(name)?).ok();
-        if text("use").is_some_and(|purpose| purpose != "sig") {
-            return None;
-        }
-        let material = match (text("kty")?, text("alg")) {
-            ("RSA", None | Some("RS256")) => Material::Rsa { modulus: bytes("n")?, exponent: bytes("e")? },
-            ("EC", None | Some("ES256")) if text("crv") == Some("P-256") => {
-                let (x, y) = (bytes("x")?, bytes("y")?);
-                if (x.len(), y.len()) != (32, 32) {
-                    return None;
-                }
-                Material::P256([&[4], &x[..], &y[..]].concat())
+        let key: Jwk = serde_json::from_value(json.clone()).ok()?;
+        let algorithm = match &key.algorithm {
+            AlgorithmParameters::RSA(_) => Algorithm::RS256,
+            AlgorithmParameters::EllipticCurve(point) if point.curve == EllipticCurve::P256 => {
+                Algorithm::ES256
             }
             _ => return None,
         };
-        Some(Self { id: text("kid").map(str::to_owned), material })
-    }
-}
-
-impl Material {
-    fn verifies(&self, algorithm: &str, signed: &[u8], signature: &[u8]) -> bool {
-        match (self, algorithm) {
-            (Self::Rsa { modulus, exponent }, "RS256") => {
-                let key = RsaPublicKeyComponents { n: modulus, e: exponent };
-                key.verify(&RSA_PKCS1_2048_8192_SHA256, signed, signature).is_ok()
-            }
-            (Self::P256(point), "ES256") => {
-                UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point).verify(signed, signature).is_ok()
-            }
-            _ => false,
-        }
+        let material = DecodingKey::from_jwk(&key).ok()?;
+        let is_for_signatures =
+            key.common.public_key_use.is_none_or(|purpose| purpose == PublicKeyUse::Signature)
+                && key.common.key_algorithm.is_none_or(|named| named == algorithm.into());
+        is_for_signatures.then_some(Self { id: key.common.key_id, algorithm, material })
     }
 }

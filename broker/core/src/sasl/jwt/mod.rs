@@ -1,4 +1,7 @@
 //! Tokens in JSON (RFC 7515, 7519): their subject and expiry (`BrokerJwtValidator`). RS256 and ES256.
+//!
+//! `jsonwebtoken` reads the keys and checks the signatures. The claims are checked here, because the library would read the system's clock, and
+//! does not accept the unsigned tokens of Kafka's validator for tests.
 
 // Keys in JSON.
 mod key_set;
@@ -65,7 +68,6 @@ pub fn validate(
     let [header, claims, signature] = parts[..] else { return Err(JwtError::Malformed) };
     let signed = token.get(..header.len() + 1 + claims.len()).ok_or(JwtError::Malformed)?;
     let (header, claims) = (object(header)?, object(claims)?);
-    let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| JwtError::Malformed)?;
     let algorithm = text(&header, "alg")?;
     match issuer {
         Issuer::Nobody if algorithm == "none" && signature.is_empty() => {}
@@ -76,7 +78,7 @@ pub fn validate(
                 return Err(JwtError::Claim { claim: "crit".to_owned() });
             }
             let key_id = header.get("kid").and_then(Value::as_str);
-            keys.verify((algorithm, key_id), signed.as_bytes(), &signature)?;
+            keys.verify((algorithm, key_id), signed.as_bytes(), signature)?;
         }
     }
     check(&claims, rules, now_ms)

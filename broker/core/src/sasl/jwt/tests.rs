@@ -79,6 +79,20 @@ fn es256_by_the_key_that_is_named() {
 }
 
 #[test]
+fn keys_for_other_purposes_are_left_out() {
+    for (fields, is_usable) in [
+        (r#""use":"sig","alg":"RS256""#, true),
+        (r#""use":"enc""#, false),
+        (r#""alg":"RSA-OAEP""#, false),
+        (r#""alg":"RS512""#, false),
+        (r#""alg":"ES256""#, false),
+    ] {
+        let keys = RSA_KEY.replace(r#""kid":"a""#, fields);
+        assert_eq!(KeySet::parse(keys.as_bytes()).is_ok(), is_usable, "{fields}");
+    }
+}
+
+#[test]
 fn claims_decide() {
     let claim = |name: &str| Err(JwtError::Claim { claim: name.to_owned() });
     for (changes, expected) in [
