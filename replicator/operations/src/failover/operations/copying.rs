@@ -43,10 +43,9 @@ impl Steps {
             self.group_progress.is_reading(&reader);
         }
         watched?;
-        if operation.has_gateways {
-            check_replicated(&leg, &before).await?;
-        }
-        let committed = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
+        let (replicated, committed) =
+            tokio::join!(check_replicated(&leg, &before), leg.ends(&topics, IsolationLevel::ReadCommitted));
+        let committed = replicated.and(committed)?;
         let open: Offsets = before
             .iter()
             .filter_map(|(place, end)| {

@@ -8,6 +8,8 @@ mod counts;
 mod drills;
 // A copied topic whose ACL is revoked at the source.
 mod hidden_topics;
+// Records that only their leader has.
+mod lagging_follower;
 // Thousands of partitions, far apart.
 mod large_move;
 mod lock_out;
