@@ -1,5 +1,7 @@
 //! One partition of any topic, read batch by batch beside the copy tasks: internal topics, and what must be looked up.
 
+// The request that fetches one partition.
+mod fetch;
 // The next record behind markers and aborted batches.
 mod first_record;
 // The first questions of many readers, asked together.
@@ -17,15 +19,14 @@ use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules};
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
-use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use strait_wire::message::fetch::PartitionData;
 use tracing::warn;
 
+pub(crate) use fetch::{FetchError, PartitionFetch};
 pub use first_record::first_in;
 pub use read_ahead::ReadAhead;
 
 const FETCH_BYTES: i32 = 4 << 20;
-/// From this version on, a fetch names topics by their ids.
-const TOPIC_ID_VERSION: i16 = 13;
 const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 
 /// Why a partition can't be read.
@@ -320,37 +321,25 @@ impl PartitionReader {
         }
         let connection = self.cluster.connection_to(leader.id).await.map_err(|source| self.client(source))?;
         let (topic, partition) = (&self.topic, self.partition);
-        let unsupported = |source| PartitionError::Unsupported { topic: topic.clone(), partition, source };
-        let highest = connection.version_of::<FetchRequest>().map_err(unsupported)?;
-        let by_id = highest >= TOPIC_ID_VERSION && leader.topic_id != Uuid::ZERO;
-        let version = if by_id { highest } else { highest.min(TOPIC_ID_VERSION - 1) };
-        let asked = FetchPartition {
+        let fetch = PartitionFetch {
+            topic,
+            topic_id: leader.topic_id,
             partition,
-            fetch_offset: offset,
-            partition_max_bytes: max_bytes,
-            ..FetchPartition::default()
-        };
-        let mut fetched = FetchTopic { partitions: vec![asked], ..FetchTopic::default() };
-        if by_id {
-            fetched.topic_id = leader.topic_id;
-        } else {
-            fetched.topic.clone_from(topic);
-        }
-        let request = FetchRequest {
-            min_bytes: 1,
+            offset,
             max_bytes,
-            isolation_level: i8::from(self.isolation == IsolationLevel::ReadCommitted),
-            session_epoch: -1,
-            topics: vec![fetched],
-            ..FetchRequest::default()
+            is_committed: self.isolation == IsolationLevel::ReadCommitted,
+            ..PartitionFetch::default()
         };
-        let connection_error =
-            |source| PartitionError::Connection { topic: topic.clone(), partition, source };
-        let response = connection.call_at(&request, version).await.map_err(connection_error)?;
-        let answer = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        let answer = answer.ok_or_else(|| self.no_leader())?;
-        let code = ErrorCode(answer.error_code);
-        if code.is_ok() { Ok(answer) } else { Err(self.refused(code)) }
+        fetch.send(&connection).await.map_err(|error| match error {
+            FetchError::Connection(source) => {
+                PartitionError::Connection { topic: topic.clone(), partition, source }
+            }
+            FetchError::Unsupported(source) => {
+                PartitionError::Unsupported { topic: topic.clone(), partition, source }
+            }
+            FetchError::Missing => self.no_leader(),
+            FetchError::Refused(code) => self.refused(code),
+        })
     }
 
     pub fn client(&self, source: ClientError) -> PartitionError {

@@ -16,7 +16,8 @@ use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, Part
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
-use super::{Leader, PartitionReader, TOPIC_ID_VERSION};
+use super::fetch::TOPIC_ID_VERSION;
+use super::{Leader, PartitionReader};
 
 /// What is fetched of each partition. A reader whose first batch is larger fetches it itself.
 const PARTITION_BYTES: i32 = 16 << 10;

@@ -13,7 +13,7 @@ use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
-use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use strait_wire::message::fetch::PartitionData;
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
@@ -21,6 +21,7 @@ use tracing::{error, info, warn};
 use super::kept::{Kept, Positions};
 use super::{Leader, STATE_PARTITION, StateError, StateTopic};
 use crate::clock::unix_ms;
+use crate::partition_reader::{FetchError, PartitionFetch};
 use crate::store::Progress;
 
 const FETCH_BYTES: i32 = 4 << 20;
@@ -32,10 +33,6 @@ const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 const BLOCKED_LIMIT: Duration = Duration::from_secs(60);
 /// So many fetches in a row without a batch show that the log has none from there to its end.
 const MOST_EMPTY_FETCHES: u32 = 3;
-/// From this version on a fetch says which epoch it read last, and is told where that ended (KIP-595).
-const LAST_EPOCH_VERSION: i16 = 12;
-/// From this version on topics travel by id.
-const TOPIC_ID_VERSION: i16 = 13;
 
 /// What ListOffsets takes for a time to give the ends of the log.
 const LATEST: i64 = -1;
@@ -351,36 +348,23 @@ async fn fetch(
     view: &StateView,
     isolation: Isolation,
 ) -> Result<PartitionData, StateError> {
-    let highest = leader.connection.version_of::<FetchRequest>()?;
-    let by_id = highest >= TOPIC_ID_VERSION && leader.topic_id != Uuid::ZERO;
-    let version = if by_id { highest } else { highest.min(TOPIC_ID_VERSION - 1) };
-    let partition = FetchPartition {
+    let fetch = PartitionFetch {
+        topic: name,
+        topic_id: leader.topic_id,
         partition: STATE_PARTITION,
-        fetch_offset: view.next_offset,
-        last_fetched_epoch: if version < LAST_EPOCH_VERSION { -1 } else { view.leader_epoch },
-        partition_max_bytes: FETCH_BYTES,
-        ..FetchPartition::default()
-    };
-    let mut topic = FetchTopic { partitions: vec![partition], ..FetchTopic::default() };
-    if by_id {
-        topic.topic_id = leader.topic_id;
-    } else {
-        name.clone_into(&mut topic.topic);
-    }
-    let request = FetchRequest {
-        max_wait_ms: if view.is_unproven { 0 } else { FETCH_WAIT_MS },
-        min_bytes: 1,
+        offset: view.next_offset,
         max_bytes: FETCH_BYTES,
-        isolation_level: i8::from(isolation == Isolation::Committed),
-        session_epoch: -1,
-        topics: vec![topic],
-        ..FetchRequest::default()
+        max_wait_ms: if view.is_unproven { 0 } else { FETCH_WAIT_MS },
+        is_committed: isolation == Isolation::Committed,
+        last_epoch: Some(view.leader_epoch),
+        outlasts_throttling: false,
     };
-    let response = leader.connection.call_at(&request, version).await?;
-    let partition = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-    let partition = partition.ok_or(StateError::Missing)?;
-    let code = ErrorCode(partition.error_code);
-    if code.is_ok() { Ok(partition) } else { Err(StateError::Refused { code }) }
+    fetch.send(&leader.connection).await.map_err(|error| match error {
+        FetchError::Connection(error) => error.into(),
+        FetchError::Unsupported(error) => error.into(),
+        FetchError::Missing => StateError::Missing,
+        FetchError::Refused(code) => StateError::Refused { code },
+    })
 }
 
 fn take_in(

@@ -15,11 +15,11 @@ use strait_wire::batch::{
 };
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
-use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use strait_wire::record_data::RecordData;
 
 use crate::clock::unix_ms;
 use crate::create_topic::{Wishes, create_topic};
+use crate::partition_reader::{FetchError, PartitionFetch};
 use crate::state_topic::StateError;
 
 const FETCH_BYTES: i32 = 1 << 20;
@@ -116,47 +116,26 @@ impl DeadLetter {
         let partition = topic.and_then(|topic| topic.partitions.get(&self.name.partition));
         let leader = partition.map_or(-1, |partition| partition.leader);
         let connection = self.source.connection_to(leader).await?;
-        let highest = connection.version_of::<FetchRequest>()?;
-        let by_id = highest >= 13 && self.source_topic_id != Uuid::ZERO;
-        let version = if by_id { highest } else { highest.min(12) };
-        let mut fetched = FetchTopic {
-            partitions: vec![FetchPartition {
-                partition: self.name.partition,
-                fetch_offset: self.range.0,
-                partition_max_bytes: FETCH_BYTES,
-                ..FetchPartition::default()
-            }],
-            ..FetchTopic::default()
-        };
-        if by_id {
-            fetched.topic_id = self.source_topic_id;
-        } else {
-            fetched.topic.clone_from(&self.name.topic);
-        }
-        let request = FetchRequest {
-            min_bytes: 1,
+        let fetch = PartitionFetch {
+            topic: &self.name.topic,
+            topic_id: self.source_topic_id,
+            partition: self.name.partition,
+            offset: self.range.0,
             max_bytes: FETCH_BYTES,
-            session_epoch: -1,
-            topics: vec![fetched],
-            ..FetchRequest::default()
+            ..PartitionFetch::default()
         };
-        let response = connection.call_at(&request, version).await?;
-        let answers = response.responses.into_iter().flat_map(|topic| topic.partitions);
-        let mut records = Vec::new();
-        for answer in answers {
-            let code = ErrorCode(answer.error_code);
-            if !code.is_ok() {
-                return Err(DeadLetterError::Refused { code });
-            }
-            let bytes = answer.records.map_or_else(Bytes::new, |records| records.into_bytes());
-            self.pick(bytes, &mut records)?;
+        match fetch.send(&connection).await {
+            Ok(data) => self.pick(data.records.map_or_else(Bytes::new, |records| records.into_bytes())),
+            Err(FetchError::Connection(error)) => Err(error.into()),
+            Err(FetchError::Unsupported(error)) => Err(error.into()),
+            Err(FetchError::Missing) => Ok(Vec::new()),
+            Err(FetchError::Refused(code)) => Err(DeadLetterError::Refused { code }),
         }
-        Ok(records)
     }
 
     /// Records of the range; what can't be opened is left to the ledger.
-    fn pick(&self, bytes: Bytes, records: &mut Vec<Record>) -> Result<(), DeadLetterError> {
-        let (first, last) = self.range;
+    fn pick(&self, bytes: Bytes) -> Result<Vec<Record>, DeadLetterError> {
+        let ((first, last), mut records) = (self.range, Vec::new());
         for entry in closed_batches(bytes) {
             let opened = match entry? {
                 Entry::Closed(batch) if batch.header().base_offset <= last => open(&batch, OPEN_LIMIT),
@@ -166,7 +145,7 @@ impl DeadLetter {
             let inside = opened.unwrap_or_default().into_iter();
             records.extend(inside.filter(|record| (first..=last).contains(&record.offset)));
         }
-        Ok(())
+        Ok(records)
     }
 
     /// The leader of the topic's partition and the topic's id; the topic is created when it is not there.

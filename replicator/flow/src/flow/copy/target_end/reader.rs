@@ -7,13 +7,12 @@ use strait_client::{Connection, ConnectionError, TopicPartition, UnsupportedApiE
 use strait_replicator_core::copy::{EndQuestion, EndSearch, Identities, TargetEnd};
 use strait_wire::batch::BatchError;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::ids::Uuid;
 use strait_wire::message::describe_producers::{DescribeProducersRequest, ProducerState, TopicRequest};
-use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 use crate::flow::assignment::End;
 use crate::flow::same_offsets::leader_ends;
+use crate::partition_reader::{FetchError, PartitionFetch};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -214,51 +213,23 @@ impl EndReader {
 
     async fn fetch(&self, asked: &EndRequest, offset: i64) -> Result<Bytes, EndError> {
         let (topic, partition) = (&asked.target.topic, asked.partition);
-        let highest = self.connection.version_of::<FetchRequest>()?;
-        let by_id = highest >= 13 && asked.target.topic_id != Uuid::ZERO;
-        let version = if by_id { highest } else { highest.min(12) };
-        let mut fetched = FetchTopic {
-            partitions: vec![FetchPartition {
-                partition,
-                fetch_offset: offset,
-                partition_max_bytes: SCAN_BYTES,
-                ..FetchPartition::default()
-            }],
-            ..FetchTopic::default()
-        };
-        if by_id {
-            fetched.topic_id = asked.target.topic_id;
-        } else {
-            fetched.topic.clone_from(topic);
-        }
-        let request = FetchRequest {
-            max_wait_ms: SCAN_WAIT_MS,
-            min_bytes: 1,
+        let fetch = PartitionFetch {
+            topic,
+            topic_id: asked.target.topic_id,
+            partition,
+            offset,
             max_bytes: SCAN_BYTES,
-            session_epoch: -1,
-            topics: vec![fetched],
-            ..FetchRequest::default()
+            max_wait_ms: SCAN_WAIT_MS,
+            // The search would take responses without records for a hole in the log. Its caller has a deadline.
+            outlasts_throttling: true,
+            ..PartitionFetch::default()
         };
-        let mut response = self.connection.call_at(&request, version).await?;
-        // The broker or the connection waits out the throttle time, and the caller has a deadline.
-        while is_withheld(&response) {
-            response = self.connection.call_at(&request, version).await?;
-        }
-        let answer = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        let answer = answer.ok_or_else(|| EndError::Missing { topic: topic.clone(), partition })?;
-        let code = ErrorCode(answer.error_code);
-        if !code.is_ok() {
-            return Err(EndError::Refused { topic: topic.clone(), partition, code });
-        }
-        Ok(answer.records.map_or_else(Bytes::new, |records| records.into_bytes()))
+        let data = fetch.send(&self.connection).await.map_err(|error| match error {
+            FetchError::Connection(error) => error.into(),
+            FetchError::Unsupported(error) => error.into(),
+            FetchError::Missing => EndError::Missing { topic: topic.clone(), partition },
+            FetchError::Refused(code) => EndError::Refused { topic: topic.clone(), partition, code },
+        })?;
+        Ok(data.records.map_or_else(Bytes::new, |records| records.into_bytes()))
     }
-}
-
-/// While a quota is exceeded, Kafka answers without partitions, and Azure Event Hubs without records. Neither says anything about the log.
-fn is_withheld(response: &FetchResponse) -> bool {
-    let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
-    response.throttle_time_ms > 0
-        && partitions.all(|one| {
-            ErrorCode(one.error_code).is_ok() && one.records.as_ref().is_none_or(|records| records.is_empty())
-        })
 }
