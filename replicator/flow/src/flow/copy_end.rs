@@ -12,7 +12,6 @@ use strait_replicator_core::mirror_maker::{Aligner, Alignment};
 use strait_wire::batch::Record;
 
 use crate::partition_reader::{Leader, PartitionError, PartitionReader};
-pub(super) use overlap::{compare_newest, prove_end};
 
 /// Records at the copy's end that are looked for at the source.
 const TAIL: usize = 32;
@@ -120,12 +119,13 @@ pub(crate) struct Resumed {
     pub said: String,
 }
 
-/// Where the copy's end is looked for.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Search {
-    /// The source's record at this offset is at the target, as far as was stored.
-    pub(super) known: Option<i64>,
-    /// Records of the source that are looked through from each place on.
+/// A source partition and its remote partition. Each caller decides which questions to ask, and what their answers prove.
+#[derive(Clone, Copy)]
+pub(super) struct CopySearch<'a> {
+    pub(super) source: &'a PartitionReader,
+    pub(super) target: &'a PartitionReader,
+    pub(super) remote: &'a RemoteLog,
+    /// How many records are looked through from each place on. The comparison record by record has its own limit.
     pub(super) most_records: u64,
 }
 
@@ -137,108 +137,102 @@ struct SearchStart {
     counts_from: i64,
 }
 
-/// Looks for the end of the copy among the source's records.
-pub(super) async fn align(
-    source: &PartitionReader,
-    remote: &RemoteLog,
-    search: Search,
-) -> Result<Alignment, PartitionError> {
-    for place in places(source, remote, search.known).await? {
-        let mut tail = remote.fingerprints(&remote.tail);
-        while !tail.is_empty() {
-            let mut aligner = Aligner::new(tail);
-            look_through(source, remote, place, search.most_records, &mut aligner).await?;
-            if aligner.alignment() != Alignment::NotFound {
-                return Ok(aligner.alignment());
+impl CopySearch<'_> {
+    /// The copy has everything before this offset of the source.
+    pub(super) fn found(self, source_offset: i64, said: String) -> CopyEnd {
+        CopyEnd::Found(Resumed { source_offset, target_offset: self.remote.end, said })
+    }
+
+    /// Looks for the end of the copy among the source's records. `known` is a source offset that was stored as copied.
+    pub(super) async fn align(self, known: Option<i64>) -> Result<Alignment, PartitionError> {
+        for place in self.places(known).await? {
+            let mut tail = self.remote.fingerprints(&self.remote.tail);
+            while !tail.is_empty() {
+                let mut aligner = Aligner::new(tail);
+                self.look_through(place, &mut aligner).await?;
+                if aligner.alignment() != Alignment::NotFound {
+                    return Ok(aligner.alignment());
+                }
+                tail = aligner.reduced_tail();
             }
-            tail = aligner.reduced_tail();
         }
+        Ok(Alignment::NotFound)
     }
-    Ok(Alignment::NotFound)
-}
 
-/// Places in the order in which they are likely.
-async fn places(
-    source: &PartitionReader,
-    remote: &RemoteLog,
-    known: Option<i64>,
-) -> Result<Vec<SearchStart>, PartitionError> {
-    let begin = source.offset(ListOffsetsAt::Earliest).await?;
-    let behind = |known: i64| SearchStart { read_from: begin.max(known - BEFORE), counts_from: known };
-    let at = |offset: i64| SearchStart { read_from: offset, counts_from: offset };
-    let by_time = remote.first_of(source, &remote.tail).await?.filter(|_| !remote.has_other_times);
-    let begin = (known.is_none() || remote.has_other_times).then_some(begin);
-    Ok(known.map(behind).into_iter().chain(by_time.map(at)).chain(begin.map(at)).collect())
-}
+    /// Places in the order in which they are likely.
+    async fn places(self, known: Option<i64>) -> Result<Vec<SearchStart>, PartitionError> {
+        let Self { source, remote, .. } = self;
+        let begin = source.offset(ListOffsetsAt::Earliest).await?;
+        let behind = |known: i64| SearchStart { read_from: begin.max(known - BEFORE), counts_from: known };
+        let at = |offset: i64| SearchStart { read_from: offset, counts_from: offset };
+        let by_time = remote.first_of(source, &remote.tail).await?.filter(|_| !remote.has_other_times);
+        let begin = (known.is_none() || remote.has_other_times).then_some(begin);
+        Ok(known.map(behind).into_iter().chain(by_time.map(at)).chain(begin.map(at)).collect())
+    }
 
-async fn look_through(
-    source: &PartitionReader,
-    remote: &RemoteLog,
-    place: SearchStart,
-    most_records: u64,
-    aligner: &mut Aligner,
-) -> Result<(), PartitionError> {
-    let Some(leader) = source.leader().await? else { return Ok(()) };
-    let (mut left, mut looked_on) = (most_records, 0);
-    let take = |record: Record| {
-        aligner.push(record.offset, remote.fingerprint(&record), record.offset >= place.counts_from);
-        left -= 1;
-        // A little further, to see whether it is the only place.
-        if aligner.alignment() != Alignment::NotFound {
-            looked_on += 1;
+    async fn look_through(self, place: SearchStart, aligner: &mut Aligner) -> Result<(), PartitionError> {
+        let Some(leader) = self.source.leader().await? else { return Ok(()) };
+        let (mut left, mut looked_on) = (self.most_records, 0);
+        let take = |record: Record| {
+            aligner.push(record.offset, self.remote.fingerprint(&record), record.offset >= place.counts_from);
+            left -= 1;
+            // A little further, to see whether it is the only place.
+            if aligner.alignment() != Alignment::NotFound {
+                looked_on += 1;
+            }
+            left > 0 && looked_on <= TAIL
+        };
+        self.source.read(&leader, place.read_from, take).await
+    }
+
+    /// Whether the newest record of the source up to an offset is at the target, or the source holds none up to there.
+    pub(super) async fn is_copied(self, offset: i64) -> Result<bool, PartitionError> {
+        let Some(leader) = self.source.leader().await? else { return Ok(false) };
+        let begin = self.source.offset(ListOffsetsAt::Earliest).await?;
+        if begin > offset {
+            return Ok(true);
         }
-        left > 0 && looked_on <= TAIL
-    };
-    source.read(&leader, place.read_from, take).await
-}
-
-/// Whether the newest record of the source up to an offset is at the target, or the source holds none up to there.
-pub(super) async fn is_copied(
-    source: &PartitionReader,
-    target: &PartitionReader,
-    remote: &RemoteLog,
-    offset: i64,
-    most_records: u64,
-) -> Result<bool, PartitionError> {
-    let Some(leader) = source.leader().await? else { return Ok(false) };
-    let begin = source.offset(ListOffsetsAt::Earliest).await?;
-    if begin > offset {
-        return Ok(true);
+        let mut newest = Vec::new();
+        let take = |record: Record| {
+            let is_before = record.offset <= offset;
+            if is_before {
+                newest = vec![record];
+            }
+            is_before
+        };
+        self.source.read(&leader, begin.max(offset - BEFORE), take).await?;
+        Ok(self.counterparts(self.target, &newest, true).await? == Some(Resemblance::Equal))
     }
-    let mut newest = Vec::new();
-    let take = |record: Record| {
-        let is_before = record.offset <= offset;
-        if is_before {
-            newest = vec![record];
-        }
-        is_before
-    };
-    source.read(&leader, begin.max(offset - BEFORE), take).await?;
-    Ok(remote.resemblance(target, &newest, true, most_records).await? == Some(Resemblance::Equal))
-}
 
-/// Whether the remote partition may hold a copy of the source, and why. Its last records and the first records of each quarter
-/// are looked for at the source, and the first records of the source are looked for in it. `is_shared` says that applications
-/// write to the remote topic too.
-pub(super) async fn resemblance(
-    source: &PartitionReader,
-    target: &PartitionReader,
-    remote: &RemoteLog,
-    is_shared: bool,
-    most_records: u64,
-) -> Result<Option<Resemblance>, PartitionError> {
-    if let Some(found) = remote.resemblance(source, &remote.tail, is_shared, most_records).await? {
-        return Ok(Some(found));
-    }
-    let length = remote.end - remote.begin;
-    for part in 0..SAMPLES {
-        let sample = first_records(target, remote.begin + length / SAMPLES * part, TAIL).await?;
-        if let Some(found) = remote.resemblance(source, &sample, is_shared, most_records).await? {
+    /// Whether the remote partition may hold a copy of the source, and why. Its last records and the first records of each quarter
+    /// are looked for at the source, and the first records of the source are looked for in it. `is_shared` says that applications
+    /// write to the remote topic too.
+    pub(super) async fn resemblance(self, is_shared: bool) -> Result<Option<Resemblance>, PartitionError> {
+        let Self { source, target, remote, .. } = self;
+        if let Some(found) = self.counterparts(source, &remote.tail, is_shared).await? {
             return Ok(Some(found));
         }
+        let length = remote.end - remote.begin;
+        for part in 0..SAMPLES {
+            let sample = first_records(target, remote.begin + length / SAMPLES * part, TAIL).await?;
+            if let Some(found) = self.counterparts(source, &sample, is_shared).await? {
+                return Ok(Some(found));
+            }
+        }
+        let sample = first_records(source, source.offset(ListOffsetsAt::Earliest).await?, TAIL).await?;
+        self.counterparts(target, &sample, is_shared).await
     }
-    let sample = first_records(source, source.offset(ListOffsetsAt::Earliest).await?, TAIL).await?;
-    remote.resemblance(target, &sample, is_shared, most_records).await
+
+    /// Whether one of the partitions has counterparts of these records.
+    async fn counterparts(
+        self,
+        reader: &PartitionReader,
+        records: &[Record],
+        is_shared: bool,
+    ) -> Result<Option<Resemblance>, PartitionError> {
+        let mut sample = Sample::new(records, self.remote.timestamps(), is_shared);
+        self.remote.search(reader, records, self.most_records, |record| sample.compare(record)).await
+    }
 }
 
 async fn first_records(
@@ -257,18 +251,6 @@ async fn first_records(
 }
 
 impl RemoteLog {
-    /// Whether a partition has counterparts of these records.
-    async fn resemblance(
-        &self,
-        reader: &PartitionReader,
-        records: &[Record],
-        is_shared: bool,
-        most_records: u64,
-    ) -> Result<Option<Resemblance>, PartitionError> {
-        let mut sample = Sample::new(records, self.timestamps(), is_shared);
-        self.search(reader, records, most_records, |record| sample.compare(record)).await
-    }
-
     /// Reads a partition from the time of these records on, until `find` returns something.
     async fn search<T>(
         &self,

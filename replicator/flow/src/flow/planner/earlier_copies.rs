@@ -27,8 +27,7 @@ use super::positions::Fresh;
 use super::succession::Emptiness;
 use super::{PlanError, Planner};
 use crate::configuration::Timestamps;
-use crate::flow::copy_end;
-use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
+use crate::flow::copy_end::{CopyEnd, CopySearch, RemoteLog, Resumed};
 use crate::flow::mm2::take_over::TakeOverError;
 use crate::flow::notes::is_running_way_back;
 use crate::flow::provenance::WritersBeside;
@@ -569,48 +568,46 @@ impl Planner {
         }
         let nothing = |said: &str| Ok((CopyEnd::Nothing { said: said.to_owned() }, Finality::Final));
         let unclear = |said| Ok((CopyEnd::Unclear { said }, Finality::Final));
-        let found =
-            |source_offset, said| CopyEnd::Found(Resumed { source_offset, target_offset: remote.end, said });
         if !remote.has_records() {
             return nothing(
                 "the remote partition holds no committed records, except any that were replicated from other source clusters",
             );
         }
         let is_compacted = listing.settings.delete_retention_ms(&name.topic).is_some();
-        let search = Search { known: None, most_records: MOST_RECORDS };
+        let search =
+            CopySearch { source: &source, target: &target, remote: &remote, most_records: MOST_RECORDS };
         if !is_shared
             && !has_predecessors
-            && let Alignment::At(offset) = copy_end::align(&source, &remote, search).await?
+            && let Alignment::At(offset) = search.align(None).await?
         {
             let said = "no position is stored, but the target ends with records of the source".to_owned();
             // The last records alone show neither a hole before them nor that they are a replay. Without timestamps, equal records
             // are too common for a longer comparison.
             let rules = OverlapRules { is_compacted, allows_other_writers: true, ..OverlapRules::default() };
             let compared = match remote.has_original_times() {
-                true => Some(copy_end::compare_newest(&source, &target, &remote, rules).await?),
+                true => Some(search.compare_newest(rules).await?),
                 false => None,
             };
             return match compared {
-                Some(Ok(end)) => Ok((found(end.source_offset, said), Finality::MayGrow)),
+                Some(Ok(end)) => Ok((search.found(end.source_offset, said), Finality::MayGrow)),
                 Some(Err(obstacle @ (Obstacle::Missing { .. } | Obstacle::Repeated { .. }))) => {
                     unclear(format!("the remote partition ends with records of the source, but {obstacle}"))
                 }
-                Some(Err(_)) | None => Ok((found(offset, said), Finality::MayGrow)),
+                Some(Err(_)) | None => Ok((search.found(offset, said), Finality::MayGrow)),
             };
         }
         let sampled = match self.context.flow.timestamps_of(&name.topic) {
             Timestamps::Source => remote.clone(),
             Timestamps::Producer => remote.with_other_times(),
         };
-        let Some(resemblance) =
-            copy_end::resemblance(&source, &target, &sampled, is_shared, MOST_RECORDS).await?
+        let Some(resemblance) = CopySearch { remote: &sampled, ..search }.resemblance(is_shared).await?
         else {
             // The source has been emptied since the copy was found, and a refill may bring the same records again.
             let was_found =
                 has_predecessors && self.held.get(name).is_some_and(|held| held.unsettled.is_some());
             if was_found && source.uncommitted_end().await? == 0 {
                 return Ok((
-                    found(0, "the source has lost its records".to_owned()),
+                    search.found(0, "the source has lost its records".to_owned()),
                     Finality::TargetIsAhead { source_end: 0 },
                 ));
             }
@@ -627,7 +624,7 @@ impl Planner {
         }
         let rules = OverlapRules { is_compacted, allows_other_writers, ..OverlapRules::default() };
         let source_end = source.clone().committed().offset(ListOffsetsAt::Latest).await?;
-        match copy_end::prove_end(&source, &target, &remote, rules).await? {
+        match search.prove_end(rules).await? {
             Ok(OverlapEnd { source_offset, surplus, has_parted, .. }) => {
                 let said = format!(
                     "the target has a copy of the source up to that offset, followed by {surplus} records that the source lacks"
@@ -635,19 +632,21 @@ impl Planner {
                 let mut is_ahead = has_predecessors && surplus > 0 && !has_parted;
                 if is_ahead {
                     // The source will never get the records of the target's own applications by another route.
-                    let copies = target.only(Arc::new(predecessors.producer_ids.clone()));
-                    let end = copy_end::compare_newest(&source, &copies, &remote, rules).await?;
+                    let copies = target.clone().only(Arc::new(predecessors.producer_ids.clone()));
+                    let among_copies = CopySearch { target: &copies, ..search };
+                    let end = among_copies.compare_newest(rules).await?;
                     is_ahead = !end.is_ok_and(|end| end.surplus == 0 && end.source_offset == source_offset);
                     if is_ahead && record_rules.filter_hash() != 0 {
                         // The other flow may have copied records that the source has, and that this flow drops.
-                        let unfiltered = source.without_schema_ids(&record_rules);
-                        let end = copy_end::compare_newest(&unfiltered, &copies, &remote, rules).await?;
+                        let unfiltered = source.clone().without_schema_ids(&record_rules);
+                        let end =
+                            CopySearch { source: &unfiltered, ..among_copies }.compare_newest(rules).await?;
                         is_ahead =
                             !end.is_ok_and(|end| end.surplus == 0 && end.source_offset >= source_offset);
                     }
                 }
                 Ok((
-                    found(source_offset, said),
+                    search.found(source_offset, said),
                     if is_ahead { Finality::TargetIsAhead { source_end } } else { Finality::MayGrow },
                 ))
             }

@@ -20,8 +20,7 @@ use tracing::{info, warn};
 
 use crate::clock::unix_ms;
 use crate::configuration::{Flow, OffsetSyncs, Problem};
-use crate::flow::copy_end;
-use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
+use crate::flow::copy_end::{CopyEnd, CopySearch, RemoteLog};
 use crate::partition_reader::{PartitionError, PartitionReader};
 
 use source_offset::SourceOffset;
@@ -142,17 +141,15 @@ impl TakeOver {
             }
             Some(_) | None => {}
         }
+        let search =
+            CopySearch { source: &source, target: &target, remote: &remote, most_records: MOST_RECORDS };
         if !remote.has_records() {
-            return self.emptied(&source, &target, &remote, known).await;
+            return self.emptied(search, known).await;
         }
-        let search = Search { known, most_records: MOST_RECORDS };
-        let found = |source_offset, said| {
-            let target_offset = remote.end;
-            Ok(CopyEnd::Found(Resumed { source_offset, target_offset, said }))
-        };
-        let mut alignment = copy_end::align(&source, &remote, search).await?;
+        let found = |source_offset, said| Ok(search.found(source_offset, said));
+        let mut alignment = search.align(known).await?;
         if alignment == Alignment::NotFound && known.is_some() {
-            alignment = copy_end::align(&source, &remote.with_other_times(), search).await?;
+            alignment = CopySearch { remote: &remote.with_other_times(), ..search }.align(known).await?;
         }
         match alignment {
             Alignment::At(offset) => return found(offset, said_of(offset, last_copied)),
@@ -167,15 +164,14 @@ impl TakeOver {
             Alignment::NotFound => {}
         }
         if let Some(known) = known
-            && copy_end::is_copied(&source, &target, &remote, known, MOST_RECORDS).await?
+            && search.is_copied(known).await?
         {
             let said = "the target does not end with records of the source, so MirrorMaker 2's stored offset is used, \
                  and any records that it copied after that offset are copied twice";
             return found(known + 1, said.to_owned());
         }
         let is_shared = remote_topic == name.topic;
-        if let Some(found) = copy_end::resemblance(&source, &target, &remote, is_shared, MOST_RECORDS).await?
-        {
+        if let Some(found) = search.resemblance(is_shared).await? {
             return Ok(CopyEnd::Unclear {
                 said: format!("{found}, but Strait cannot tell where that copy ends"),
             });
@@ -185,13 +181,8 @@ impl TakeOver {
 
     /// The remote partition was written to and holds no committed record. What its retention took is not copied again; what
     /// somebody deleted is.
-    async fn emptied(
-        &self,
-        source: &PartitionReader,
-        target: &PartitionReader,
-        remote: &RemoteLog,
-        known: Option<i64>,
-    ) -> Result<CopyEnd, TakeOverError> {
+    async fn emptied(&self, search: CopySearch<'_>, known: Option<i64>) -> Result<CopyEnd, TakeOverError> {
+        let CopySearch { source, target, remote, .. } = search;
         let retention = Retention::of(&self.remote_configs(&target.topic).await?);
         let begin = match (known.filter(|_| remote.lost_records()), retention) {
             (None, _) | (_, Retention::Nothing) => None,
@@ -202,13 +193,12 @@ impl TakeOver {
             }
         };
         Ok(match begin {
-            Some(source_offset) => CopyEnd::Found(Resumed {
+            Some(source_offset) => search.found(
                 source_offset,
-                target_offset: remote.end,
-                said: "the remote partition no longer has any records, so copying begins with the oldest \
-                     source record that the target's retention would keep"
+                "the remote partition no longer has any records, so copying begins with the oldest \
+                 source record that the target's retention would keep"
                     .to_owned(),
-            }),
+            ),
             None => CopyEnd::Nothing {
                 said: "the remote partition no longer has any records, so MirrorMaker 2's stored offset is ignored".to_owned(),
             },

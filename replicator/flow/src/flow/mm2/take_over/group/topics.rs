@@ -11,7 +11,7 @@ use strait_wire::batch::Record;
 
 use super::verdict::{Progress, Uncompared};
 use crate::configuration::Isolation;
-use crate::flow::copy_end::{self, RemoteLog, Search};
+use crate::flow::copy_end::{CopySearch, RemoteLog};
 use crate::flow::mm2::take_over::{TakeOver, TakeOverError};
 use crate::flow::provenance::WritersBeside;
 use crate::partition_reader::{Leader, OpenBatch, PartitionError, PartitionReader};
@@ -193,7 +193,7 @@ impl Topics {
         };
         let (source, remote) = (&self.source.log(partition)?.reader, RemoteLog::read(target).await?);
         // Some workers of uReplicator replace timestamps, so equal records at other times count even if the topic keeps its name.
-        copy_end::resemblance(source, target, &remote, false, SAMPLED_RECORDS).await
+        CopySearch { source, target, remote: &remote, most_records: SAMPLED_RECORDS }.resemblance(false).await
     }
 
     /// The source offset after the last records of the remote partition, if those are a run of its source partition's records.
@@ -209,9 +209,9 @@ impl Topics {
         if !remote.has_records() {
             return Ok(None);
         }
-        let search =
-            Search { known: (committed > 0).then_some(committed - 1), most_records: MAX_SOURCE_RECORDS };
-        Ok(match copy_end::align(&self.source.log(partition)?.reader, &remote, search).await? {
+        let source = &self.source.log(partition)?.reader;
+        let search = CopySearch { source, target, remote: &remote, most_records: MAX_SOURCE_RECORDS };
+        Ok(match search.align((committed > 0).then_some(committed - 1)).await? {
             Alignment::At(first) | Alignment::Ambiguous { first, .. } => Some(first),
             Alignment::NotFound => None,
         })
