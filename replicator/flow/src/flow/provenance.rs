@@ -55,10 +55,13 @@ pub(super) struct Classified {
 
 /// Producer ids whose records are no copies of a flow's, nor what it copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct WritersBeside {
-    pub(super) at_source: Arc<BTreeSet<i64>>,
-    pub(super) at_target: Arc<BTreeSet<i64>>,
-    pub(super) own: BTreeSet<i64>,
+pub struct WritersBeside {
+    /// Flows that brought the target's records to the source.
+    pub at_source: Arc<BTreeSet<i64>>,
+    /// Flows that brought records of other clusters to the target.
+    pub at_target: Arc<BTreeSet<i64>>,
+    /// The flow's own producer ids at the target. Every other id there belongs to an application or to another flow.
+    pub own: BTreeSet<i64>,
 }
 
 /// What the source's state topic says about the records that came from the target.

@@ -8,7 +8,7 @@ use strait_replicator_core::group::{ByPartition, MapAnswers, TargetRecords, Tran
 use super::{Direction, GroupTask, SyncError};
 use crate::configuration::Routes;
 use crate::flow::offsets::peers::Sought;
-use crate::flow::offsets::translator::InTurn;
+use crate::flow::offsets::question::InTurn;
 use crate::flow::stored_copy::StoredCopy;
 use crate::flow::third_flows::ThirdFlows;
 
@@ -67,7 +67,7 @@ impl GroupTask {
             *reverse = StoredCopy::find(&opposite_flow, source, target).await?;
             self.has_sought_reverse.set(true);
         }
-        let Some(reverse) = &*reverse else { return Ok(FromTarget::default()) };
+        let Some(StoredCopy { offsets: reverse, .. }) = &*reverse else { return Ok(FromTarget::default()) };
         // The opposite flow knows each topic by its name at our target.
         // Only a failover translates copies back. In the periodic sync, that would undo each reset of an idle group.
         let original = |topic: &String| {
@@ -84,10 +84,10 @@ impl GroupTask {
         let mut answers = reverse.copied_from(&asked, Sought::Next, asks_source).await?;
         // Its map says nothing about our topic if it copies the remote topic to another one.
         let pairs = offsets.keys().map(|topic| (remote(topic), topic));
-        let pairs = reverse.copied_pairs(&opposite_flow, pairs).await.into_iter();
+        let pairs = reverse.maps.copied_pairs(&opposite_flow, pairs).await.into_iter();
         let opposite =
             pairs.filter_map(|(remote, topic)| Some((topic.clone(), answers.remove(&remote)?))).collect();
-        let mut records = reverse.records_of_source(&opposite_flow, offsets.keys()).await;
+        let mut records = reverse.maps.records_of_source(&opposite_flow, offsets.keys()).await;
         // A paused flow counts, because it will bring the records when it resumes.
         let flows = self.context.status.active_flows();
         let is_configured =

@@ -1,12 +1,14 @@
 //! Offsets of one side as offsets of the other.
 
+// Looks offsets up in chunks.
+mod chunk_cache;
 // Stored chunks of offset maps.
 pub(in crate::flow) mod chunk_topic;
 // Partitions that other workers copy.
 pub(in crate::flow) mod peers;
 // Questions and answers.
 pub(in crate::flow) mod question;
-// Asks whoever has the offset map.
+// Translation by a running flow.
 pub(in crate::flow) mod translator;
-// Translation by what the target stores, without the source.
+// Translation by what the target stores.
 pub(super) mod stored;

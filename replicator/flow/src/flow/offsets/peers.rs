@@ -41,7 +41,7 @@ pub(in crate::flow) struct PeerOffsets {
     /// Without it, a position is trusted to belong to the topic that has its name now.
     source: Option<Cluster>,
     state: StateTopic,
-    map_topic: ChunkTopic,
+    pub(super) map_topic: ChunkTopic,
     known: Arc<Mutex<Known>>,
     /// A read of the state topic that is younger than this is not repeated.
     max_age: Duration,
@@ -91,38 +91,27 @@ impl PeerOffsets {
         map_topic: ChunkTopic,
     ) -> Option<Self> {
         shard.share?;
-        Some(Self::of_all(shard, ends, state, map_topic))
-    }
-
-    /// Whether or not the flow is split.
-    pub(in crate::flow) fn of_all(
-        shard: &Shard,
-        ends: &FlowClusters,
-        state: StateTopic,
-        map_topic: ChunkTopic,
-    ) -> Self {
-        Self {
-            shard: shard.clone(),
-            source_cluster_id: ends.source_cluster_id.clone(),
-            source: Some(ends.source.clone()),
+        Some(Self::of(
+            shard.clone(),
+            ends.source_cluster_id.clone(),
+            Some(ends.source.clone()),
             state,
             map_topic,
-            known: Arc::default(),
-            max_age: Duration::ZERO,
-        }
+        ))
     }
 
-    /// For a flow whose source may be gone.
-    pub(super) fn without_source(
-        flow: &str,
+    /// Whether or not the flow is split, and whether or not its source is there.
+    pub(super) fn of(
+        shard: Shard,
         source_cluster_id: String,
+        source: Option<Cluster>,
         state: StateTopic,
         map_topic: ChunkTopic,
     ) -> Self {
         Self {
-            shard: Shard::whole(flow),
+            shard,
             source_cluster_id,
-            source: None,
+            source,
             state,
             map_topic,
             known: Arc::default(),

@@ -1,7 +1,9 @@
 //! Questions about offsets of the other side, and the answers that an offset map has.
 
+use std::{mem, vec};
+
 use bytes::Bytes;
-use strait_replicator_core::group::Translated;
+use strait_replicator_core::group::{ByPartition, Translated, each};
 use strait_replicator_core::offset_map::{
     Chunk, ChunkError, ChunkPlace, Located, NOT_STORED, OffsetMap, Translation,
 };
@@ -11,6 +13,9 @@ use strait_wire::ids::Uuid;
 use tokio::sync::oneshot;
 
 use super::chunk_topic::ChunkAt;
+
+/// Offsets asked about at once, so that the copy task is not held up.
+const AT_ONCE: usize = 2_000;
 
 /// Which way offsets are translated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +33,40 @@ pub(crate) struct Question {
     pub(in crate::flow) direction: Direction,
     pub(in crate::flow) offsets: Vec<Asked>,
     pub(in crate::flow) answer: oneshot::Sender<Vec<Vec<Answer>>>,
+}
+
+/// Splits offsets so that no question has more of them than the copy task answers at once.
+pub(super) fn questions(offsets: &ByPartition<Vec<i64>>) -> Vec<Vec<Asked>> {
+    let (mut questions, mut question, mut room) = (Vec::new(), Vec::new(), AT_ONCE);
+    for (topic, partition, offsets) in each(offsets) {
+        let mut offsets = offsets.as_slice();
+        while !offsets.is_empty() {
+            let (now, later) = offsets.split_at(offsets.len().min(room));
+            let name = TopicPartition { topic: topic.to_owned(), partition };
+            question.push((name, now.to_vec()));
+            offsets = later;
+            room -= now.len();
+            if room == 0 {
+                questions.push(mem::take(&mut question));
+                room = AT_ONCE;
+            }
+        }
+    }
+    if !question.is_empty() {
+        questions.push(question);
+    }
+    questions
+}
+
+/// One answer for each offset that was asked about, by partition and in order.
+pub(crate) type InTurn = ByPartition<vec::IntoIter<Translated>>;
+
+pub(super) fn in_turn(translated: ByPartition<Vec<Translated>>) -> InTurn {
+    let topics = translated.into_iter().map(|(topic, partitions)| {
+        let partitions = partitions.into_iter().map(|(partition, found)| (partition, found.into_iter()));
+        (topic, partitions.collect())
+    });
+    topics.collect()
 }
 
 /// What the copy task knows of an offset.

@@ -2,19 +2,20 @@
 
 use strait_client::Cluster;
 use strait_replicator_core::group::ByPartition;
+use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 
+use super::chunk_cache::ChunkCache;
 use super::chunk_topic::ChunkTopic;
 use super::peers::{CopiedPartition, PeerOffsets, Sought};
-use super::question::Direction;
-use super::translator::{InTurn, Translator};
+use super::question::{Direction, InTurn, in_turn, questions};
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 /// The stored offset maps of one flow.
 pub struct StoredOffsets {
-    offsets: PeerOffsets,
-    translator: Translator,
-    chunks: ChunkTopic,
+    pub(in crate::flow) maps: PeerOffsets,
+    chunks: ChunkCache,
 }
 
 impl StoredOffsets {
@@ -34,7 +35,7 @@ impl StoredOffsets {
             _ => None,
         });
         let Some((_, source_id)) = sources.max() else { return Ok(None) };
-        Ok(Some(Self::of(flow, source_id.clone(), target, state)))
+        Ok(Some(Self::of(flow, source_id.clone(), None, target, state)))
     }
 
     /// The same for a caller that knows the source's cluster id. Of the state topic, these maps read only what `earlier` has not read.
@@ -48,36 +49,43 @@ impl StoredOffsets {
         if !state.exists().await? {
             return Ok(None);
         }
-        let found = Self::of(flow, source_id, target, state);
+        let found = Self::of(flow, source_id, None, target, state);
         if let Some(earlier) = earlier {
-            found.offsets.take_view_of(&earlier.offsets).await;
+            found.maps.take_view_of(&earlier.maps).await;
         }
         Ok(Some(found))
     }
 
-    fn of(flow: &str, source_id: String, target: &Cluster, state: StateTopic) -> Self {
+    /// If `source` is given, the map of a topic that has been recreated there translates nothing.
+    pub(in crate::flow) fn of(
+        flow: &str,
+        source_id: String,
+        source: Option<Cluster>,
+        target: &Cluster,
+        state: StateTopic,
+    ) -> Self {
         let chunks =
             ChunkTopic::new(target.clone(), state.offset_map(), -1, flow.to_owned(), source_id.clone());
-        Self::new(PeerOffsets::without_source(flow, source_id, state, chunks.clone()), chunks)
+        Self::new(PeerOffsets::of(Shard::whole(flow), source_id, source, state, chunks))
+    }
+
+    fn new(maps: PeerOffsets) -> Self {
+        Self { chunks: ChunkCache::new(maps.map_topic.clone()), maps }
     }
 
     /// Reads the state topic now, so that the next question has little left to read.
     pub async fn catch_up(&self) -> Result<(), StateError> {
-        self.offsets.stored_answers(Direction::ToTarget, &[]).await.map(drop)
-    }
-
-    fn new(offsets: PeerOffsets, chunks: ChunkTopic) -> Self {
-        Self { translator: Translator::of_stored(chunks.clone(), offsets.clone()), offsets, chunks }
+        self.maps.stored_answers(Direction::ToTarget, &[]).await.map(drop)
     }
 
     /// The same maps for many small questions: the target is asked only if the last read is more than a few seconds old.
     pub fn recent(&self) -> Self {
-        Self::new(self.offsets.recent(), self.chunks.clone())
+        Self::new(self.maps.recent())
     }
 
     /// All partitions that the flow has copied.
     pub async fn partitions(&self) -> Result<Vec<CopiedPartition>, StateError> {
-        self.offsets.copied().await
+        self.maps.copied().await
     }
 
     /// Gives one answer for each offset, in order. In both directions topics have their names at the source.
@@ -86,12 +94,41 @@ impl StoredOffsets {
         direction: Direction,
         offsets: &ByPartition<Vec<i64>>,
     ) -> Result<InTurn, StateError> {
-        self.translator.translate_stored(direction, offsets).await
+        let mut translated = ByPartition::new();
+        for asked in questions(offsets) {
+            let answers = self.maps.stored_answers(direction, &asked).await?;
+            self.chunks.finish_all(direction, asked, answers, &mut translated).await;
+        }
+        Ok(in_turn(translated))
+    }
+
+    /// The offset at the other side of the record at an offset, or of the next one that was copied. Returns `None` if that is not known,
+    /// or if the target has lost the copy. The answer may be a few seconds old, but never older than the last one of [`Self::partitions`].
+    pub async fn exact(&self, direction: Direction, name: &TopicPartition, offset: i64) -> Option<i64> {
+        let answers = self.maps.recent().answers(direction, &[(name.clone(), vec![offset])]).await;
+        let answer = answers.into_iter().flatten().next()?;
+        self.chunks.finish(direction, name, offset, answer).await.exact()
     }
 
     /// For each offset of the target, gives the source offset of the first copied record at or after it. The answer is not exact
     /// if no copied record follows.
     pub async fn next_copied(&self, offsets: &ByPartition<Vec<i64>>) -> Result<InTurn, StateError> {
-        self.translator.copied_from(offsets, Sought::Next, true).await
+        self.copied_from(offsets, Sought::Next, true).await
+    }
+
+    /// The same for either kind of [`Sought`]. Unless it `asks_target`, it goes by what was last read of the state topic.
+    pub(in crate::flow) async fn copied_from(
+        &self,
+        offsets: &ByPartition<Vec<i64>>,
+        sought: Sought,
+        asks_target: bool,
+    ) -> Result<InTurn, StateError> {
+        let mut translated = ByPartition::new();
+        for asked in questions(offsets) {
+            let answers = self.maps.copied_from(&asked, sought, asks_target).await?;
+            self.chunks.finish_all(Direction::ToSource, asked, answers, &mut translated).await;
+        }
+        self.maps.leave_out_lost_originals(&mut translated).await;
+        Ok(in_turn(translated))
     }
 }

@@ -60,14 +60,14 @@ async fn expectations(
         // Retention deletes the start of each log independently, and with it the keys whose last record is there.
         let source_start = logs.source.offset(ListOffsetsAt::Earliest).await?;
         if source_start > copied.begin.source {
-            let at_target = copy.translate(Direction::ToTarget, name, source_start).await;
+            let at_target = copy.offsets.exact(Direction::ToTarget, name, source_start).await;
             expected_from.1 = at_target.unwrap_or(copied.end.target);
         } else if source_start > 0 {
             expected_from.1 = copied.begin.target;
         }
         let target_start = logs.target.offset(ListOffsetsAt::Earliest).await?;
         if target_start > copied.begin.target {
-            let at_source = copy.translate(Direction::ToSource, name, target_start).await;
+            let at_source = copy.offsets.exact(Direction::ToSource, name, target_start).await;
             begins.0 = at_source.unwrap_or(copied.end.source);
         }
     }

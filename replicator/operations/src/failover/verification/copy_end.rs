@@ -123,7 +123,7 @@ async fn start_of(sides: &Sides, copied: &CopiedPartition, records: u64) -> Resu
     let end = copied.end.target;
     let from = end - i64::try_from(records).unwrap_or(i64::MAX).min(end);
     let from = from.max(copied.begin.target);
-    let source = sides.copy.translate(Direction::ToSource, &copied.name, from).await;
+    let source = sides.copy.offsets.exact(Direction::ToSource, &copied.name, from).await;
     let source = source.ok_or_else(|| VerifyError::NotComparable {
         topic: copied.name.topic.clone(),
         partition: copied.name.partition,

@@ -113,11 +113,11 @@ impl MatchingOffsets<'_> {
     }
 
     async fn to_target(&self, source: i64) -> Option<i64> {
-        self.copy.translate(Direction::ToTarget, &self.copied.name, source).await
+        self.copy.offsets.exact(Direction::ToTarget, &self.copied.name, source).await
     }
 
     async fn to_source(&self, target: i64) -> Option<i64> {
-        self.copy.translate(Direction::ToSource, &self.copied.name, target).await
+        self.copy.offsets.exact(Direction::ToSource, &self.copied.name, target).await
     }
 
     /// Whether records of the target from an offset on are in the source shortly before another.

@@ -151,7 +151,7 @@ impl Work<'_> {
         let Some(target) = logs.hidden_from(copied).await? else {
             return Ok(Some(OffsetPair { source: copied.end.source, target: copied.end.target }));
         };
-        let source = self.sides.copy.translate(Direction::ToSource, &copied.name, target).await;
+        let source = self.sides.copy.offsets.exact(Direction::ToSource, &copied.name, target).await;
         Ok(source.map(|source| OffsetPair { source, target }))
     }
 

@@ -11,7 +11,7 @@ use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter
 use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::{
-    CopiedPartition, Direction, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
+    CopiedPartition, Direction, HiddenTopicSearch, StoredCopy, WritersBeside, selected_topics,
 };
 use strait_replicator_flow::partition_reader::ReadAhead;
 use strait_replicator_flow::status::HiddenTopic;
@@ -36,7 +36,7 @@ pub(super) struct Sides {
     /// Set if that flow writes without a producer id. Below this point, its copies would look like records that this flow has lost.
     anonymous_until: Option<SwitchPoint>,
     selection: FlowSelection,
-    others: OtherProducers,
+    others: WritersBeside,
     leftovers: Leftovers,
     settings: BTreeMap<String, TopicSettings>,
     /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
@@ -93,7 +93,7 @@ impl Sides {
         let copy = copy.ok_or_else(|| VerifyError::NothingCopied(flow.id()))?;
         let policy = flow.policy().map_err(|problem| VerifyError::Configuration(problem.allowed))?;
         let selection = flow.selection(policy).map_err(wrong_pattern)?;
-        let others = OtherProducers::default();
+        let others = WritersBeside::default();
         let shown = context.status.flow(&flow.id()).map(|status| status.partitions).unwrap_or_default();
         let halted = shown.into_iter().filter(|one| HALTED.contains(&one.state));
         let halted = halted.map(|one| ((one.topic, one.partition), one.state)).collect();
@@ -127,7 +127,7 @@ impl Sides {
     pub(super) async fn partitions(&mut self, scope: &Scope) -> Result<ScopePartitions, VerifyError> {
         let wanted = TopicFilter::new(&scope.topics, &[]).map_err(wrong_pattern)?;
         let metadata = self.source.refresh(None).await?;
-        let mut partitions = self.copy.partitions().await?;
+        let mut partitions = self.copy.offsets.partitions().await?;
         // Afterwards: who writes up to these ends published its producer id before.
         self.others = self.copy.other_producers().await?;
         let mut hidden = self.hidden_topics(&metadata, &partitions).await?;
@@ -143,7 +143,7 @@ impl Sides {
                 .as_ref()
                 .and_then(|point| point.end_of(&one.name.topic, one.name.partition));
             if let Some(source) = until.filter(|until| *until > one.begin.source)
-                && let Some(target) = self.copy.translate(Direction::ToTarget, &one.name, source).await
+                && let Some(target) = self.copy.offsets.exact(Direction::ToTarget, &one.name, source).await
             {
                 (one.begin.source, one.begin.target) = (source, target);
             }
@@ -250,7 +250,7 @@ impl Sides {
     }
 
     /// Producers whose records are no part of the copy.
-    pub(super) fn others(&self) -> &OtherProducers {
+    pub(super) fn others(&self) -> &WritersBeside {
         &self.others
     }
 
