@@ -328,6 +328,7 @@ impl PartitionReader {
             offset,
             max_bytes,
             is_committed: self.isolation == IsolationLevel::ReadCommitted,
+            outlasts_throttling: true,
             ..PartitionFetch::default()
         };
         fetch.send(&connection).await.map_err(|error| match error {

@@ -3,15 +3,21 @@
 //! A [`PartitionReader`](super::PartitionReader) sends these. Code that must choose the connection or the topic id itself sends them
 //! directly.
 
+use std::time::Duration;
+
 use strait_client::{Connection, ConnectionError, UnsupportedApiError};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
+use tokio::time::Instant;
 
 /// From this version on, a fetch names the leader epoch that it read last, and is told where that epoch ended (KIP-595).
 const LAST_EPOCH_VERSION: i16 = 12;
 /// From this version on, a fetch names topics by their ids.
 pub(super) const TOPIC_ID_VERSION: i16 = 13;
+
+/// How long a fetch is repeated while a quota withholds its records.
+const THROTTLED_LIMIT: Duration = Duration::from_secs(60);
 
 /// By default, a fetch includes uncommitted records, does not wait, and is sent once.
 #[derive(Debug, Default)]
@@ -26,7 +32,7 @@ pub(crate) struct PartitionFetch<'a> {
     pub(crate) is_committed: bool,
     /// The leader epoch of the batch before `offset`, if the broker should report a log that has diverged.
     pub(crate) last_epoch: Option<i32>,
-    /// Repeats the fetch for as long as a quota withholds the records. The caller must have a deadline.
+    /// Repeats the fetch while a quota withholds the records, so that a response without records means the end of the log.
     pub(crate) outlasts_throttling: bool,
 }
 
@@ -44,11 +50,15 @@ impl PartitionFetch<'_> {
     pub(crate) async fn send(&self, connection: &Connection) -> Result<PartitionData, FetchError> {
         let highest = connection.version_of::<FetchRequest>().map_err(FetchError::Unsupported)?;
         let (request, version) = self.request(highest);
+        let began = Instant::now();
         let response = loop {
             let response = connection.call_at(&request, version).await.map_err(FetchError::Connection)?;
             // The broker or the connection waits out the throttle time.
             if !(self.outlasts_throttling && is_withheld(&response)) {
                 break response;
+            }
+            if began.elapsed() >= THROTTLED_LIMIT {
+                return Err(FetchError::Refused(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
             }
         };
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();

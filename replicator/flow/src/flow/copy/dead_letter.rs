@@ -58,6 +58,10 @@ pub(in crate::flow) enum DeadLetterError {
         returned {code}"
     )]
     Refused { code: ErrorCode },
+    #[error(
+        "failed to reread the refused records, because the source's response does not include their partition"
+    )]
+    Missing,
 }
 
 /// A range of refused records.
@@ -122,13 +126,14 @@ impl DeadLetter {
             partition: self.name.partition,
             offset: self.range.0,
             max_bytes: FETCH_BYTES,
+            outlasts_throttling: true,
             ..PartitionFetch::default()
         };
         match fetch.send(&connection).await {
             Ok(data) => self.pick(data.records.map_or_else(Bytes::new, |records| records.into_bytes())),
             Err(FetchError::Connection(error)) => Err(error.into()),
             Err(FetchError::Unsupported(error)) => Err(error.into()),
-            Err(FetchError::Missing) => Ok(Vec::new()),
+            Err(FetchError::Missing) => Err(DeadLetterError::Missing),
             Err(FetchError::Refused(code)) => Err(DeadLetterError::Refused { code }),
         }
     }

@@ -152,3 +152,21 @@ fn event_hubs_premium_as_a_throttled_target() -> Result<()> {
     strait.wait_log("does not offer IncrementalAlterConfigs", HANG)?;
     scenario.move_out_and_back(&mut strait, "")
 }
+
+#[test]
+fn a_throttled_target_is_not_taken_for_an_empty_one() -> Result<()> {
+    let scenario = Scenario::enter(Site::plain()?, Site::imitating(&EVENT_HUBS_PREMIUM)?)?;
+    let imitation = scenario.west.imitation.as_ref().context("an imitation")?;
+    let mut strait = scenario.copy("compression = 'gzip'")?;
+    strait.stop(HANG)?;
+    // Without its positions, the flow has to read the existing copy to find its end.
+    strait.delete_data()?;
+    admin::delete(&scenario.west.kafka, "__strait_state")?;
+    drop(strait);
+
+    scenario.east.write("", "second", 100)?;
+    imitation.throttled_fetches.store(6, Ordering::Relaxed);
+    scenario.copy("compression = 'gzip'")?;
+    assert_eq!(imitation.throttled_fetches.load(Ordering::Relaxed), 0);
+    Ok(())
+}

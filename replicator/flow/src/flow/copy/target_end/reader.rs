@@ -220,7 +220,7 @@ impl EndReader {
             offset,
             max_bytes: SCAN_BYTES,
             max_wait_ms: SCAN_WAIT_MS,
-            // The search would take responses without records for a hole in the log. Its caller has a deadline.
+            // The search would take responses without records for a hole in the log.
             outlasts_throttling: true,
             ..PartitionFetch::default()
         };
