@@ -14,6 +14,7 @@ use strait_failover::gateways::{Directive, Phase, Usage};
 use strait_failover::operation::{Operation, OperationKind, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
@@ -31,7 +32,7 @@ const REPORT_AFTER: Duration = Duration::from_secs(1);
 /// How long a step waits for something that it can do without.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// How long a failover waits for an instance. One that is suspended has lost its lease by then.
-const FAILOVER_PATIENCE: Duration = Duration::from_secs(8);
+const FAILOVER_PATIENCE: Duration = LeaseTerms::GATEWAY.taken_over_after;
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The gateway of the pair, for the steps of one operation.
