@@ -13,12 +13,8 @@ mod elections;
 mod features;
 // What the gateway's clients need.
 mod gateway;
-// The permissions that flows and failovers need.
-mod needs;
 // Missing permissions and their commands.
 mod permissions;
-// Requests that reveal permissions.
-mod probes;
 // The result.
 mod report;
 // Equal offsets.
@@ -32,19 +28,19 @@ mod services;
 // Whether a target has transactions.
 mod transactions;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use strait_client::ClientError;
 use strait_replicator_flow::configuration::{Cluster, Configuration, Flow};
-use strait_replicator_flow::flow::offers_transactions;
 use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
 use strait_wire::message::metadata::MetadataRequest;
 
+use crate::permissions::comparison::Answers;
+use crate::permissions::needs::{self, Need, Operation, ResourceType, Setup};
+use crate::permissions::probes;
 use connections::Connected;
-use features::Api;
-use needs::{Need, Operation, ResourceType, Setup};
-use permissions::{Answers, Grantee};
+use permissions::Grantee;
 pub use report::{Finding, Level, MatchingTopic, Report};
 use selection::Listing;
 use services::Service;
@@ -87,8 +83,10 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         let matches = clusters.get(&flow.source).map(|source| selection::select(flow, &source.listing));
         let selected = matches.as_ref().map(|matches| matches.selected.clone()).unwrap_or_default();
         needs.extend(needs::of_flow(flow, &selected, &setup));
-        if !options.skips_failover {
-            needs.extend(needs::of_failover(flow, &selected, &setup));
+        if !options.skips_failover
+            && let Some((reverse, returning)) = selection::reverse_of(flow, &selected, setup.flows)
+        {
+            needs.extend(needs::of_failover(flow, reverse, &returning, &setup));
         }
         flows.push((flow, matches));
     }
@@ -110,9 +108,7 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         report.findings.extend(limits_of_cluster(alias, reached, &needs, options).await);
         let connection = &reached.connected.connection;
         needs.retain(|need| can_be_granted(need, &reached.connected));
-        let resources: BTreeSet<_> =
-            needs.iter().map(|need| (need.resource_type, need.name.text.clone())).collect();
-        let found = probes::ask(connection, &resources).await;
+        let found = probes::ask(connection, &needs).await;
         let principal = options.principals.get(alias).cloned().unwrap_or_else(|| principal(cluster));
         let uses_iam = cluster.sasl.as_ref().is_some_and(|sasl| sasl.is_aws_iam());
         let grantee =
@@ -216,14 +212,9 @@ fn limits_of_flow(flow: &Flow, clusters: &BTreeMap<String, Reached>, derives_way
 
 /// Whether the cluster has such a permission at all. Where its absence rules out a feature, that feature is reported instead.
 fn can_be_granted(need: &Need, cluster: &Connected) -> bool {
-    match need.resource_type {
-        // MSK Serverless lets nobody alter the cluster or use its configs.
-        ResourceType::Cluster if cluster.service == Some(Service::MskServerless) => {
-            need.operation == Operation::Describe || !cluster.missing.contains(&Api::DescribeAcls)
-        }
-        ResourceType::TransactionalId => offers_transactions(&cluster.connection),
-        _ => true,
-    }
+    // Only MSK Serverless is known to let nobody alter the cluster or use its configs.
+    need.resource_type == ResourceType::Cluster && cluster.service != Some(Service::MskServerless)
+        || probes::can_be_granted(need, &cluster.connection)
 }
 
 fn unanswered(alias: &str) -> String {

@@ -1,22 +1,10 @@
-//! Compares the permissions that are needed with a cluster's answers, and words the `kafka-acls.sh` commands. Pure.
+//! Words the permissions that are missing at a cluster, and the `kafka-acls.sh` commands that grant them. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::needs::{Need, Operation, ResourceType};
 use super::report::{Finding, Level, some_of};
-
-/// What a cluster says about the principal's access to one resource.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Access {
-    /// One bit for each allowed operation, by its code.
-    Operations { bits: i32, exists: bool },
-    /// The principal may not describe the resource, so the cluster reveals nothing else.
-    Hidden,
-    /// Why it could not be tested.
-    Unknown(String),
-}
-
-pub(super) type Answers = BTreeMap<(ResourceType, String), Access>;
+use crate::permissions::comparison::{Answers, Comparison, Missing, called, listed};
+use crate::permissions::needs::{Need, Operation, ResourceType};
 
 /// Whom a command grants something, and where.
 pub(super) struct Grantee<'a> {
@@ -27,74 +15,9 @@ pub(super) struct Grantee<'a> {
     pub(super) uses_iam: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Verdict<'a> {
-    Allowed,
-    Denied,
-    /// It can be tested only once the principal may describe the resource.
-    Hidden,
-    Unknown(&'a str),
-}
-
-impl Operation {
-    pub(super) fn bit(self) -> i32 {
-        1 << self as i32
-    }
-}
-
-fn verdict<'a>(need: &Need, answers: &'a Answers) -> Verdict<'a> {
-    let may_create_any = matches!(
-        answers.get(&(ResourceType::Cluster, String::new())),
-        Some(Access::Operations { bits, .. }) if bits & Operation::Create.bit() != 0
-    );
-    match (answers.get(&(need.resource_type, need.name.text.clone())), need.operation) {
-        (None, _) => Verdict::Unknown("the cluster's response does not include this resource"),
-        (Some(Access::Unknown(reason)), _) => Verdict::Unknown(reason),
-        (Some(Access::Operations { exists: true, .. }), Operation::Create) => Verdict::Allowed,
-        (_, Operation::Create) if may_create_any => Verdict::Allowed,
-        (Some(Access::Operations { bits, .. }), operation) if bits & operation.bit() != 0 => Verdict::Allowed,
-        // Unlike the other operations, these do not imply Describe.
-        (Some(Access::Hidden), Operation::Create | Operation::DescribeConfigs | Operation::AlterConfigs) => {
-            Verdict::Hidden
-        }
-        (Some(Access::Operations { .. } | Access::Hidden), _) => Verdict::Denied,
-    }
-}
-
-/// What is missing on one resource or prefix.
-#[derive(Clone, Default)]
-struct Missing {
-    denied: BTreeSet<Operation>,
-    hidden: BTreeSet<Operation>,
-    purposes: BTreeSet<&'static str>,
-    is_required: bool,
-}
-
 /// One finding for each command that is needed, or one that says that nothing is missing.
 pub(super) fn judge(grantee: &Grantee<'_>, needs: &[&Need], answers: &Answers) -> Vec<Finding> {
-    let mut missing: BTreeMap<(ResourceType, bool, &str), Missing> = BTreeMap::new();
-    let (mut tested, mut untested) = (BTreeSet::new(), BTreeMap::<&str, BTreeSet<_>>::new());
-    for need in needs {
-        let permission = (need.resource_type, &need.name.text, need.operation);
-        let verdict = verdict(need, answers);
-        match verdict {
-            Verdict::Allowed => _ = tested.insert(permission),
-            Verdict::Unknown(reason) => _ = untested.entry(reason).or_default().insert(permission),
-            Verdict::Denied | Verdict::Hidden => {
-                let (is_prefixed, name) = match need.name.prefix.as_deref() {
-                    None => (false, need.name.text.as_str()),
-                    Some("") => (false, "*"),
-                    Some(prefix) => (true, prefix),
-                };
-                let entry = missing.entry((need.resource_type, is_prefixed, name)).or_default();
-                let is_denied = verdict == Verdict::Denied;
-                let operations = if is_denied { &mut entry.denied } else { &mut entry.hidden };
-                operations.insert(need.operation);
-                entry.purposes.insert(need.purpose);
-                entry.is_required |= need.is_required && is_denied;
-            }
-        }
-    }
+    let Comparison { missing, granted, untested } = Comparison::of(needs, answers);
     // Resources that lack the same operations share a command.
     let mut commands: BTreeMap<_, (Missing, Vec<&str>)> = BTreeMap::new();
     for ((resource_type, is_prefixed, name), missing) in missing {
@@ -125,7 +48,7 @@ pub(super) fn judge(grantee: &Grantee<'_>, needs: &[&Need], answers: &Answers) -
     if findings.is_empty() {
         findings.push(finding(
             Level::Ok,
-            format!("{} has all {} permissions that it needs", grantee.principal, tested.len()),
+            format!("{} has all {} permissions that it needs", grantee.principal, granted.len()),
         ));
     }
     findings
@@ -138,24 +61,18 @@ struct Resources<'a> {
 }
 
 impl Resources<'_> {
-    /// The noun for people, and the option of `kafka-acls.sh`.
-    fn words(&self) -> (&'static str, &'static str) {
+    /// The option of `kafka-acls.sh`.
+    fn option(&self) -> &'static str {
         match self.resource_type {
-            ResourceType::Cluster => ("cluster", "--cluster"),
-            ResourceType::Topic => ("topic", "--topic"),
-            ResourceType::Group => ("group", "--group"),
-            ResourceType::TransactionalId => ("transactional id", "--transactional-id"),
+            ResourceType::Cluster => "--cluster",
+            ResourceType::Topic => "--topic",
+            ResourceType::Group => "--group",
+            ResourceType::TransactionalId => "--transactional-id",
         }
     }
 
     fn called(&self, names: &str) -> String {
-        let (noun, _) = self.words();
-        match (self.resource_type, self.is_prefixed, self.names) {
-            (ResourceType::Cluster, ..) => "the cluster".to_owned(),
-            (_, true, _) => format!("the {noun}s with the prefix {names}"),
-            (_, false, [_]) => format!("the {noun} {names}"),
-            (_, false, _) => format!("the {noun}s {names}"),
-        }
+        called(self.resource_type, self.is_prefixed, self.names.len(), names)
     }
 
     /// Unlike an ACL, an IAM action does not imply the permission to describe its resource.
@@ -172,9 +89,6 @@ impl Resources<'_> {
 
     fn describe(&self, grantee: &Grantee<'_>, missing: &Missing) -> String {
         let resources = self.called(&some_of(self.names));
-        let listed = |operations: &BTreeSet<Operation>| {
-            operations.iter().map(|one| format!("{one:?}")).collect::<Vec<_>>().join(", ")
-        };
         let hidden = match missing.hidden.is_empty() {
             true => String::new(),
             false => format!("; {} can't be tested without Describe", listed(&missing.hidden)),
@@ -199,7 +113,7 @@ impl Resources<'_> {
         }
         let operations: Vec<String> = operations.iter().map(|one| format!("{one:?}")).collect();
         words.extend(operations.iter().flat_map(|operation| ["--operation", operation]));
-        let (_, option) = self.words();
+        let option = self.option();
         match self.resource_type {
             ResourceType::Cluster => words.push(option),
             _ => words.extend(self.names.iter().flat_map(|name| [option, name])),
@@ -233,8 +147,9 @@ fn quoted(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::needs::Name;
     use super::*;
+    use crate::permissions::comparison::Access;
+    use crate::permissions::needs::Name;
 
     fn judged(
         resource_type: ResourceType,

@@ -6,9 +6,10 @@ use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::{IdlePattern, TopicFilter};
 use strait_replicator_flow::configuration::Flow;
 
-use super::needs::{Name, ResourceType, Selected};
-use super::permissions::{Access, Answers};
 use super::report::{Finding, Level, MatchingTopic};
+use crate::failover::way_back::derive;
+use crate::permissions::comparison::{Access, Answers};
+use crate::permissions::needs::{Name, ResourceType, Selected};
 
 /// What a cluster lets the principal see.
 #[derive(Default)]
@@ -54,6 +55,26 @@ pub(super) fn select(flow: &Flow, source: &Listing) -> Matches {
     let selected =
         Selected { topics: with_samples(names, &flow.topics), groups: with_samples(groups, &flow.groups) };
     Matches { topics, unlisted, idle_patterns: selection.idle_patterns(&listed), selected }
+}
+
+/// The flow that an operation runs to copy back, with the names that it reads at the target. It is the configured one if there is one.
+pub(super) fn reverse_of(flow: &Flow, selected: &Selected, flows: &[Flow]) -> Option<(Flow, Selected)> {
+    let policy = flow.policy().ok()?;
+    let remote = |topic: &str| policy.remote_topic(flow.name_of_source(), topic);
+    let topics: Vec<&Name> =
+        selected.topics.iter().filter(|topic| !policy.is_heartbeats_topic(&topic.text)).collect();
+    let reverse = match flows.iter().find(|other| other.id() == flow.reversed().id()) {
+        Some(configured) => configured.clone(),
+        None => derive(flow, &topics.iter().map(|topic| (topic.text.clone(), remote(&topic.text))).collect())
+            .ok()?,
+    };
+    let selection = reverse.selection(reverse.policy().ok()?).ok()?;
+    let returning = topics.into_iter().filter_map(|topic| {
+        let copy = Name::of_copy(remote(&topic.text));
+        // In a two-way pair, producers use the original names at the target.
+        [copy, topic.clone()].into_iter().find(|name| selection.selects(&name.text).is_selected())
+    });
+    Some((reverse, Selected { topics: returning.collect(), groups: selected.groups.clone() }))
 }
 
 /// Kafka hides what the principal may not describe, so an empty list may mean that permissions are missing.
@@ -117,5 +138,17 @@ impl Matches {
             count => finding(Level::Ok, format!("{count} topics match; partitions: {partitions}")),
         });
         findings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_derived_way_back_reads_the_remote_topics() {
+        let selected = Selected { topics: vec![Name::literal("orders")], groups: Vec::new() };
+        let (_, returning) = reverse_of(&Flow::new("east", "west"), &selected, &[]).expect("a way back");
+        assert_eq!(returning.topics, [Name::literal("east.orders")]);
     }
 }

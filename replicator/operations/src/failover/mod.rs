@@ -13,8 +13,6 @@ pub mod drills;
 mod hooks;
 // Operations, step by step.
 pub mod operations;
-// Whether Strait may do what an operation does.
-mod own_permissions;
 // The record of the active side.
 mod pair;
 // The gateway of a pair.

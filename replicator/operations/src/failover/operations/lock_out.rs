@@ -20,7 +20,7 @@ use super::created_acls::{CreatedAcls, create_acls};
 use super::outcome::NotDone;
 use super::steps::Steps;
 use crate::failover::cluster_acls;
-use crate::failover::own_permissions::{any_connection, unwritable};
+use crate::permissions::probes::{any_connection, unwritable};
 
 /// A broker learns of an ACL a moment after the controller has accepted it.
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(5);

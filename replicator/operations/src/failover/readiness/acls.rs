@@ -11,7 +11,9 @@ use strait_replicator_flow::flow::Monitored;
 
 use super::clusters::Clusters;
 use crate::failover::cluster_acls;
-use crate::failover::own_permissions::may_not_alter_acls;
+use crate::permissions::lacking;
+use crate::permissions::needs::Need;
+use crate::permissions::probes::any_connection;
 
 /// The ACLs of a cluster; `None` if it has no authorizer.
 type AclsIfAny = Option<ClusterAcls>;
@@ -64,7 +66,8 @@ impl AccessChecker {
                 .missing_acls(source, &target))
         });
         let lacks = async |alias: &String| {
-            clusters.ask(alias, may_not_alter_acls).await.unwrap_or(false).then(|| alias.clone())
+            let refused = clusters.ask(alias, |cluster| may_not_change_acls(cluster, alias)).await;
+            refused.unwrap_or(false).then(|| alias.clone())
         };
         let (at_source, at_target) = tokio::join!(lacks(&flow.source), lacks(&flow.target));
         AccessFacts {
@@ -73,6 +76,11 @@ impl AccessChecker {
             cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),
         }
     }
+}
+
+/// A cluster without an authorizer reports every operation as allowed.
+async fn may_not_change_acls(cluster: Cluster, alias: &str) -> Known<bool> {
+    Ok(!lacking(&any_connection(&cluster).await?, &[Need::to_change_acls(alias)]).await?.is_empty())
 }
 
 async fn read_acls(cluster: Cluster) -> Known<AclsIfAny> {

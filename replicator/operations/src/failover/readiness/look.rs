@@ -99,7 +99,7 @@ impl Looker {
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
             clusters.ask(target, brokers::disks),
             clusters.ask(target, |cluster| writers.look(cluster, remote, copies_back)),
-            reverse::look(clusters, way_back, &returning),
+            reverse::look(context, clusters, flow, way_back, &returning, &status),
             async {
                 tokio::join!(
                     clusters.ask(source, brokers::clock_ahead),

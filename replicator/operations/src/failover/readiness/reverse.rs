@@ -1,18 +1,23 @@
-//! Whether the flow in the other direction would bring records back, and may write at the source.
+//! Whether the flow in the other direction would bring records back, and whether Strait has the permissions that it needs.
 
-use strait_failover::readiness::facts::ReverseFlow;
+use strait_client::Cluster;
+use strait_failover::readiness::facts::{Known, ReverseFlow};
 use strait_failover::way_back::{CopiedTopics, WayBack};
+use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::configuration::{Delivery, Flow};
 use strait_replicator_flow::flow::offers_transactions;
-use strait_replicator_flow::topic_names::CURRENT;
+use strait_replicator_flow::status::FlowStatus;
 
 use super::clusters::Clusters;
 use crate::failover::FailoverContext;
-use crate::failover::own_permissions::{TOO_OLD, any_connection, lacking};
 use crate::failover::way_back::{Reverse, with_moved_topics};
+use crate::permissions::needs::{self, Name, Operation, ResourceType, Selected, Setup};
+use crate::permissions::{lacking, probes};
 
 /// Strait's permissions are checked for at most this many topics.
 const MOST_TOPICS: usize = 1_000;
+/// The same for groups, each of which takes two requests at each cluster.
+const MOST_GROUPS: usize = 20;
 
 /// The way back of a flow. Working it out compiles patterns, so it is kept until a flow or the list of topics changes.
 #[derive(Default)]
@@ -44,10 +49,14 @@ pub(super) fn copies_back(reverse: &Result<Reverse, String>) -> bool {
     })
 }
 
+/// `copied` and `status` are those of the `forward` flow.
 pub(super) async fn look(
+    context: &FailoverContext,
     clusters: &Clusters,
+    forward: &Flow,
     reverse: &Result<Reverse, String>,
     copied: &CopiedTopics,
+    status: &FlowStatus,
 ) -> ReverseFlow {
     let Reverse { flow, is_derived, way_back, .. } = match reverse {
         Ok(reverse) => reverse,
@@ -60,21 +69,87 @@ pub(super) async fn look(
             };
         }
     };
-    let policy = flow.policy().ok().filter(|_| *way_back == WayBack::TwoWay);
-    let written = |topic: &String| {
-        policy
-            .as_ref()
-            .map_or_else(|| topic.clone(), |policy| policy.remote_topic(flow.name_of_source(), topic))
+    let question = Question {
+        reverse: flow,
+        forward,
+        returning: returning(way_back, copied, status),
+        worker_group: context.control.configuration().worker_group,
     };
-    let names =
-        [CURRENT.state.to_owned()].into_iter().chain(copied.keys().take(MOST_TOPICS).map(written)).collect();
-    let lacks = clusters.ask(&flow.target, |cluster| lacking(cluster, names)).await;
-    let lacks =
-        lacks.map(|lacks| lacks.into_iter().map(|lack| format!("{lack} at {}", flow.target)).collect());
-    let offered = |cluster| async move { Ok(offers_transactions(&any_connection(&cluster).await?)) };
-    let has_answered = lacks.as_ref().err().is_none_or(|reason| reason == TOO_OLD);
+    let (at_target, at_source) = tokio::join!(
+        clusters.ask(&flow.target, |cluster| question.ask(cluster, &flow.target)),
+        clusters.ask(&flow.source, |cluster| question.ask(cluster, &flow.source)),
+    );
     let lacks_transactions = flow.delivery != Delivery::AtLeastOnce
-        && has_answered
-        && clusters.ask(&flow.target, offered).await == Ok(false);
+        && at_target.as_ref().is_ok_and(|answer| !answer.offers_transactions);
+    let lacks = together([at_target, at_source].map(|answer| answer?.lacks));
     ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks, lacks_transactions }
+}
+
+/// The names that the reverse flow would read.
+fn returning(way_back: &WayBack, copied: &CopiedTopics, status: &FlowStatus) -> Selected {
+    let topics = copied.iter().filter_map(|(topic, remote)| match way_back {
+        WayBack::Inverse => Some(remote),
+        // Producers use the original names at the target.
+        WayBack::TwoWay => Some(topic),
+        WayBack::Unfit { .. } => None,
+    });
+    let groups = status.groups.reasons();
+    let groups =
+        groups.filter(|(_, state, _)| ![GroupState::NotCopied, GroupState::NotSynced].contains(state));
+    Selected {
+        topics: topics.take(MOST_TOPICS).map(|topic| Name::literal(topic)).collect(),
+        groups: groups.take(MOST_GROUPS).map(|(id, ..)| Name::literal(id)).collect(),
+    }
+}
+
+/// A permission that is known to be missing at one cluster counts even if the other cluster cannot be asked.
+fn together(lacks: [Known<Vec<String>>; 2]) -> Known<Vec<String>> {
+    let known = Vec::from_iter(lacks.iter().flatten().flatten().cloned());
+    lacks.into_iter().find_map(Result::err).filter(|_| known.is_empty()).map_or(Ok(known), Err)
+}
+
+/// What both clusters are asked about the reverse flow.
+struct Question<'a> {
+    reverse: &'a Flow,
+    forward: &'a Flow,
+    returning: Selected,
+    worker_group: String,
+}
+
+struct Answer {
+    lacks: Known<Vec<String>>,
+    offers_transactions: bool,
+}
+
+impl Question<'_> {
+    async fn ask(&self, cluster: Cluster, alias: &str) -> Known<Answer> {
+        let connection = probes::any_connection(&cluster).await?;
+        let own_topics = [(alias.to_owned(), probes::own_topics(&connection).await)].into();
+        let flows = std::slice::from_ref(self.forward);
+        let setup = Setup { worker_group: &self.worker_group, flows, own_topics: &own_topics };
+        let mut needs = needs::of_flow(self.reverse, &self.returning, &setup);
+        // The check `permissions` reports whether Strait may change ACLs.
+        needs.retain(|need| {
+            need.cluster == alias
+                && (need.resource_type, need.operation) != (ResourceType::Cluster, Operation::Alter)
+        });
+        let lacks = lacking(&connection, &needs).await;
+        Ok(Answer {
+            lacks: lacks.map(|lacks| lacks.iter().map(|lack| format!("{lack} at {alias}")).collect()),
+            offers_transactions: offers_transactions(&connection),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_that_does_not_answer_hides_no_lack_and_does_not_pass() {
+        let (lack, lost) = (Ok(vec!["Write".to_owned()]), Err("lost".to_owned()));
+        assert_eq!(together([lost.clone(), lack.clone()]), lack);
+        assert_eq!(together([Ok(Vec::new()), lost.clone()]), lost);
+        assert_eq!(together([Ok(Vec::new()), Ok(Vec::new())]), Ok(Vec::new()));
+    }
 }

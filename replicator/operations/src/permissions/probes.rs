@@ -7,15 +7,18 @@
 use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
-use strait_client::{Connection, ConnectionError};
+use strait_client::{Cluster, Connection, ConnectionError};
+use strait_replicator_flow::flow::offers_transactions;
+use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
 use strait_wire::error_code::ErrorCode;
+use strait_wire::message::describe_acls::DescribeAclsRequest;
 use strait_wire::message::describe_groups::DescribeGroupsRequest;
 use strait_wire::message::end_txn::EndTxnRequest;
 use strait_wire::message::heartbeat::HeartbeatRequest;
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::needs::{Operation, ResourceType};
-use super::permissions::{Access, Answers};
+use super::comparison::{Access, Answers};
+use super::needs::{Need, Operation, ResourceType};
 
 /// The versions of Metadata that report authorized operations for both topics and the cluster.
 const FIRST_VERSION: i16 = 8;
@@ -26,12 +29,64 @@ const TOPICS_PER_REQUEST: usize = 1_000;
 const PROBES_AT_ONCE: usize = 32;
 const TOO_OLD: &str = "the broker does not report authorized operations; this needs Kafka 2.3 or later, and some managed services never do";
 
-pub(super) async fn ask(connection: &Connection, resources: &BTreeSet<(ResourceType, String)>) -> Answers {
-    let of_type = |wanted| resources.iter().filter(move |(resource_type, _)| *resource_type == wanted);
-    let topics: Vec<&str> = of_type(ResourceType::Topic).map(|(_, name)| name.as_str()).collect();
+/// One broker is enough, because it answers for the whole cluster.
+pub(crate) async fn any_connection(cluster: &Cluster) -> Result<Connection, String> {
+    let broker = *cluster.metadata().await.brokers.keys().next().ok_or("no broker is known")?;
+    cluster.connection_to(broker).await.map_err(|error| error.to_string())
+}
+
+/// Whether the cluster has such a permission at all. A service without ACLs, such as MSK Serverless, may let nobody alter the cluster
+/// or use its configs.
+pub(crate) fn can_be_granted(need: &Need, connection: &Connection) -> bool {
+    match need.resource_type {
+        ResourceType::Cluster => {
+            need.operation == Operation::Describe || connection.version_of::<DescribeAclsRequest>().is_ok()
+        }
+        ResourceType::TransactionalId => offers_transactions(connection),
+        ResourceType::Topic | ResourceType::Group => true,
+    }
+}
+
+/// The names of Strait's own topics at the cluster. They are the current ones unless the broker shows others.
+pub(crate) async fn own_topics(connection: &Connection) -> TopicNames {
+    let answers =
+        of_topics_and_cluster(connection, &KNOWN.map(|names| names.state)).await.unwrap_or_default();
+    let exists = |names: &TopicNames| {
+        let access = answers.get(&(ResourceType::Topic, names.state.to_owned()));
+        matches!(access, Some(Access::Operations { exists: true, .. }))
+    };
+    KNOWN.into_iter().find(exists).unwrap_or(CURRENT)
+}
+
+/// Those of the topics that exist and that the principal may describe, but not write to.
+pub(crate) async fn unwritable(
+    connection: &Connection,
+    topics: &[String],
+) -> Result<BTreeSet<String>, String> {
+    let topics = Vec::from_iter(topics.iter().map(String::as_str));
+    let mut refused = BTreeSet::new();
+    for ((resource_type, name), access) in of_topics_and_cluster(connection, &topics).await? {
+        match access {
+            Access::Unknown(reason) if resource_type == ResourceType::Topic => return Err(reason),
+            Access::Operations { bits, exists: true } if bits & Operation::Write.bit() == 0 => {
+                refused.insert(name);
+            }
+            _ => {}
+        }
+    }
+    Ok(refused)
+}
+
+/// The principal's access to the cluster and to each resource of `needs`.
+pub(crate) async fn ask(connection: &Connection, needs: &[&Need]) -> Answers {
+    let named = |wanted| {
+        let of_type = needs.iter().filter(|need| need.resource_type == wanted);
+        Vec::from_iter(BTreeSet::from_iter(of_type.map(|need| need.name.text.as_str())))
+    };
+    let topics = named(ResourceType::Topic);
     let mut answers = Answers::new();
-    // The empty request asks about the cluster alone.
-    for topics in topics.chunks(TOPICS_PER_REQUEST).chain([&[][..]]) {
+    // Each request also asks about the cluster, so an empty one is needed only if there are no topics.
+    for topics in topics.chunks(TOPICS_PER_REQUEST).chain(topics.is_empty().then_some(&[][..])) {
         match of_topics_and_cluster(connection, topics).await {
             Ok(found) => answers.extend(found),
             Err(reason) => {
@@ -41,21 +96,29 @@ pub(super) async fn ask(connection: &Connection, resources: &BTreeSet<(ResourceT
             }
         }
     }
-    let probes = of_type(ResourceType::Group).chain(of_type(ResourceType::TransactionalId)).map(
-        |(resource_type, name)| async move {
-            let bits = match resource_type {
-                ResourceType::Group => of_group(connection, name).await,
-                _ => of_transactional_id(connection, name).await,
-            };
-            let access = bits.map_or_else(
-                |error| Access::Unknown(error.to_string()),
-                |bits| Access::Operations { bits, exists: false },
-            );
-            ((*resource_type, name.clone()), access)
-        },
-    );
+    let mut probes = Vec::new();
+    for resource_type in [ResourceType::Group, ResourceType::TransactionalId] {
+        probes.extend(named(resource_type).into_iter().map(|name| probe(connection, resource_type, name)));
+    }
     answers.extend(stream::iter(probes).buffer_unordered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
     answers
+}
+
+/// The access to a group or to a transactional id.
+async fn probe(
+    connection: &Connection,
+    resource_type: ResourceType,
+    name: &str,
+) -> ((ResourceType, String), Access) {
+    let bits = match resource_type {
+        ResourceType::Group => of_group(connection, name).await,
+        _ => of_transactional_id(connection, name).await,
+    };
+    let access = bits.map_or_else(
+        |error| Access::Unknown(error.to_string()),
+        |bits| Access::Operations { bits, exists: false },
+    );
+    ((resource_type, name.to_owned()), access)
 }
 
 async fn of_topics_and_cluster(connection: &Connection, topics: &[&str]) -> Result<Answers, String> {

@@ -6,15 +6,15 @@ use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary
 use strait_replicator_flow::configuration::{Delivery, Flow, OffsetSyncs, OnRefused, Rename};
 use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
 
-use crate::failover::way_back::derive;
 use Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
 
 /// Ends the names that are made up to test a prefix. Nothing is ever created under them.
 const SAMPLE: &str = "strait-check";
+const FAILOVER: &str = "failover and failback";
 
 /// An operation of an ACL, with its code in Kafka's protocol. The names are those that `kafka-acls.sh` takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Operation {
+pub(crate) enum Operation {
     Read = 3,
     Write = 4,
     Create = 5,
@@ -26,7 +26,7 @@ pub(super) enum Operation {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ResourceType {
+pub(crate) enum ResourceType {
     Cluster,
     Topic,
     Group,
@@ -35,42 +35,61 @@ pub(super) enum ResourceType {
 
 /// A name to test, and the prefix for which an ACL is better granted, so that it covers later names too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Name {
-    pub(super) text: String,
-    pub(super) prefix: Option<String>,
+pub(crate) struct Name {
+    pub(crate) text: String,
+    pub(crate) prefix: Option<String>,
 }
 
 /// One permission.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Need {
-    pub(super) cluster: String,
-    pub(super) resource_type: ResourceType,
-    pub(super) name: Name,
-    pub(super) operation: Operation,
+pub(crate) struct Need {
+    pub(crate) cluster: String,
+    pub(crate) resource_type: ResourceType,
+    pub(crate) name: Name,
+    pub(crate) operation: Operation,
     /// Completes "needed for".
-    pub(super) purpose: &'static str,
+    pub(crate) purpose: &'static str,
     /// Without it a configured feature or a failover does not work.
-    pub(super) is_required: bool,
+    pub(crate) is_required: bool,
 }
 
 /// The names that a flow deals with at its source.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Selected {
-    pub(super) topics: Vec<Name>,
-    pub(super) groups: Vec<Name>,
+pub(crate) struct Selected {
+    pub(crate) topics: Vec<Name>,
+    pub(crate) groups: Vec<Name>,
 }
 
 /// What all flows have in common.
-pub(super) struct Setup<'a> {
-    pub(super) worker_group: &'a str,
-    pub(super) flows: &'a [Flow],
+pub(crate) struct Setup<'a> {
+    pub(crate) worker_group: &'a str,
+    pub(crate) flows: &'a [Flow],
     /// The names of Strait's own topics, by the alias of the cluster.
-    pub(super) own_topics: &'a BTreeMap<String, TopicNames>,
+    pub(crate) own_topics: &'a BTreeMap<String, TopicNames>,
+}
+
+impl Need {
+    /// A failover creates ACLs on both clusters to stop producers.
+    pub(crate) fn to_change_acls(cluster: &str) -> Self {
+        Self {
+            cluster: cluster.to_owned(),
+            resource_type: ResourceType::Cluster,
+            name: Name::default(),
+            operation: Alter,
+            purpose: FAILOVER,
+            is_required: true,
+        }
+    }
 }
 
 impl Name {
-    pub(super) fn literal(text: &str) -> Self {
+    pub(crate) fn literal(text: &str) -> Self {
         Self { text: text.to_owned(), prefix: None }
+    }
+
+    /// The name of a copy. If the original's name is made up, it stands for a prefix here too.
+    pub(crate) fn of_copy(text: String) -> Self {
+        Self { prefix: text.strip_suffix(SAMPLE).map(str::to_owned), text }
     }
 
     fn below(prefix: &str) -> Self {
@@ -78,7 +97,7 @@ impl Name {
     }
 
     /// A name that a pattern matches, if the pattern is a plain name or a prefix followed by `.*`.
-    pub(super) fn matching(pattern: &str) -> Option<Self> {
+    pub(crate) fn matching(pattern: &str) -> Option<Self> {
         let prefix = pattern.trim().strip_suffix(".*");
         let text = prefix.unwrap_or(pattern.trim()).replace(r"\.", ".");
         let is_plain = text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter));
@@ -88,7 +107,7 @@ impl Name {
         }
     }
 
-    pub(super) fn is_sample(&self) -> bool {
+    pub(crate) fn is_sample(&self) -> bool {
         self.text.ends_with(SAMPLE)
     }
 }
@@ -130,7 +149,7 @@ impl At<'_> {
 }
 
 /// The permissions for a flow's configured features.
-pub(super) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
+pub(crate) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
     let mut needs = Vec::new();
     let Ok(policy) = flow.policy() else { return needs };
     let writes_to_source = |other: &Flow| other.target == flow.source && other.heartbeat_interval_ms > 0;
@@ -159,12 +178,11 @@ pub(super) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Ve
     needs
 }
 
-/// A failover needs what the flow needs in the opposite direction, and creates ACLs on both clusters to stop producers.
-pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
-    let Some((reverse, returning)) = reverse_of(flow, selected, setup) else { return Vec::new() };
+/// A failover needs what the `reverse` flow needs for the `returning` names, and changes ACLs on both clusters.
+pub(crate) fn of_failover(flow: &Flow, reverse: Flow, returning: &Selected, setup: &Setup<'_>) -> Vec<Need> {
     let both = [reverse, flow.clone()];
     let setup = Setup { flows: &both, ..*setup };
-    let mut needs = of_flow(&both[0], &returning, &setup);
+    let mut needs = of_flow(&both[0], returning, &setup);
     // The heartbeats of the opposite flow are one more topic for this one.
     let heartbeats = flow
         .policy()
@@ -174,11 +192,9 @@ pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -
         need.name.text == if need.cluster == flow.source { HEARTBEATS_TOPIC } else { heartbeats.as_str() }
     };
     needs.extend(of_flow(flow, &Selected::default(), &setup).into_iter().filter(is_about_heartbeats));
-    for cluster in [&flow.source, &flow.target] {
-        At { cluster, needs: &mut needs, is_required: true }.cluster(&[Alter], "");
-    }
+    needs.extend([&flow.source, &flow.target].map(|cluster| Need::to_change_acls(cluster)));
     for need in &mut needs {
-        need.purpose = "failover and failback";
+        need.purpose = FAILOVER;
     }
     if let Ok(policy) = flow.policy() {
         let canary = canary_topic(flow.name_of_target());
@@ -189,27 +205,6 @@ pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -
         }
     }
     needs
-}
-
-/// The flow that an operation runs to copy back, with the names that it reads at the target. It is the configured one if there is one.
-fn reverse_of(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Option<(Flow, Selected)> {
-    let policy = flow.policy().ok()?;
-    let remote = |topic: &str| policy.remote_topic(flow.name_of_source(), topic);
-    let topics: Vec<&Name> =
-        selected.topics.iter().filter(|topic| !policy.is_heartbeats_topic(&topic.text)).collect();
-    let reverse = match setup.flows.iter().find(|other| other.id() == flow.reversed().id()) {
-        Some(configured) => configured.clone(),
-        None => derive(flow, &topics.iter().map(|topic| (topic.text.clone(), remote(&topic.text))).collect())
-            .ok()?,
-    };
-    let selection = reverse.selection(reverse.policy().ok()?).ok()?;
-    let returning = topics.into_iter().filter_map(|topic| {
-        let text = remote(&topic.text);
-        let copy = Name { prefix: text.strip_suffix(SAMPLE).map(str::to_owned), text };
-        // In a two-way pair, producers use the original names at the target.
-        [copy, topic.clone()].into_iter().find(|name| selection.selects(&name.text).is_selected())
-    });
-    Some((reverse, Selected { topics: returning.collect(), groups: selected.groups.clone() }))
 }
 
 fn at_source(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, source: &mut At<'_>) {
@@ -349,12 +344,20 @@ fn for_clients(flow: &Flow, selected: &Selected, target: &mut At<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::failover::way_back::derive;
 
-    fn lines(needs: fn(&Flow, &Selected, &Setup<'_>) -> Vec<Need>, flow: &Flow) -> Vec<String> {
-        let selected =
-            Selected { topics: vec![Name::literal("orders")], groups: vec![Name::literal("billing")] };
-        let needs =
-            needs(flow, &selected, &Setup { worker_group: "", flows: &[], own_topics: &BTreeMap::new() });
+    fn selected(topic: &str) -> Selected {
+        Selected { topics: vec![Name::literal(topic)], groups: vec![Name::literal("billing")] }
+    }
+
+    /// `flow` copies `orders` to `remote`.
+    fn failover_lines(flow: &Flow, remote: &str) -> Vec<String> {
+        let reverse = derive(flow, &[("orders".to_owned(), remote.to_owned())].into()).expect("derived");
+        lines(|setup| of_failover(flow, reverse, &selected(remote), setup))
+    }
+
+    fn lines(needs: impl FnOnce(&Setup<'_>) -> Vec<Need>) -> Vec<String> {
+        let needs = needs(&Setup { worker_group: "", flows: &[], own_topics: &BTreeMap::new() });
         let required = needs.iter().filter(|need| need.is_required);
         required.map(|need| format!("{} {:?} {}", need.cluster, need.operation, need.name.text)).collect()
     }
@@ -369,7 +372,7 @@ mod tests {
         flow.offset_syncs = OffsetSyncs::Off;
         flow.heartbeat_interval_ms = 0;
         flow.delivery = Delivery::AtLeastOnce;
-        let mut needs = lines(of_flow, &flow);
+        let mut needs = lines(|setup| of_flow(&flow, &selected("orders"), setup));
         needs.retain(|line| !line.contains("__strait_"));
         let expected = [
             "east Read orders",
@@ -385,7 +388,7 @@ mod tests {
     fn a_failover_needs_the_opposite_direction_and_acls() {
         let mut flow = Flow::new("east", "west");
         (flow.rename, flow.sync_topic_acls) = (Rename::Identity, false);
-        let needs = lines(of_failover, &flow);
+        let needs = failover_lines(&flow, "orders");
         for line in [
             "east Write orders",
             "east Write __strait_state",
@@ -402,7 +405,7 @@ mod tests {
 
     #[test]
     fn a_failover_copies_remote_topics_back_into_their_originals() {
-        let needs = lines(of_failover, &Flow::new("east", "west"));
+        let needs = failover_lines(&Flow::new("east", "west"), "east.orders");
         for line in ["west Read east.orders", "east Write orders"] {
             assert!(needs.iter().any(|need| need == line), "{line} is not in {needs:?}");
         }
