@@ -9,6 +9,8 @@ pub mod check;
 pub mod control;
 // Readiness, failover, verification and drills.
 pub mod failover;
+// Background tasks that repeat a round.
+mod periodic;
 // Which permissions Strait needs and has.
 mod permissions;
 // The threads on which flows run.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -17,15 +18,13 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// Looks forever. `asked` is told whether the worker is to give up its shares.
 pub(super) async fn observe(parts: &WorkerContext, asked: watch::Sender<bool>) {
     // The view outlives a failure, such as the loss of the topic's leader, so that the silence of a dead owner keeps counting.
-    let (mut said, mut view) = (None, StateView::without_positions());
+    let (mut failure, mut view) = (LastFailure::default(), StateView::without_positions());
     let mut is_new = true;
     loop {
-        if let Err(error) = look(parts, &asked, &mut view, &mut is_new).await {
-            let reason = error.to_string();
-            if said.as_ref() != Some(&reason) {
-                warn!(group = %parts.group, error = reason, "failed to read new records of the state topic, retrying");
-                said = Some(reason);
-            }
+        if let Err(error) = look(parts, &asked, &mut view, &mut is_new, &mut failure).await
+            && let Some(error) = failure.news(&error)
+        {
+            warn!(group = %parts.group, error, "failed to read new records of the state topic, retrying");
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     }
@@ -37,6 +36,7 @@ async fn look(
     asked: &watch::Sender<bool>,
     view: &mut StateView,
     is_new: &mut bool,
+    failure: &mut LastFailure,
 ) -> Result<(), GroupError> {
     let cluster = Cluster::connect(parts.target.client_config()).await?;
     let state = StateTopic::open(cluster.clone(), parts.replication_factor, parts.store.clone()).await?;
@@ -52,6 +52,7 @@ async fn look(
     loop {
         let looked_at = Instant::now();
         state.catch_up(view, Isolation::OutsideTransactions).await?;
+        failure.end();
         parts.liveness.look(&view.state, looked_at);
         let is_draining = matches!(view.state.get(&key), Some(Value::Worker { is_draining: true }));
         if asked.send_if_modified(|known| std::mem::replace(known, is_draining) != is_draining) {

@@ -16,9 +16,7 @@ use strait_failover::drill::{AfterIsolation, DrillMode};
 use strait_failover::report::{Drill, DrillResult};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::last_failure::LastFailure;
 use tokio::sync::{mpsc, oneshot};
-use tracing::warn;
 
 use super::FailoverContext;
 use super::operations::FailoverOperations;
@@ -26,6 +24,7 @@ use super::readiness::Evaluations;
 use super::reports::{DRILL_REPORT, LAST_DRILL};
 use super::verification::Verifications;
 use crate::control::{Author, ControlError};
+use crate::periodic::Periodic;
 
 /// Until the first drill that is due: flows begin to copy before.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
@@ -187,19 +186,13 @@ impl Drills {
 
     /// No flow stays paused because its drill was interrupted.
     async fn watch_isolations(&self) {
-        let mut last_failure = LastFailure::default();
+        let warning =
+            "an interrupted drill left this flow paused, and Strait failed to resume the flow; retrying";
+        let mut task = Periodic::new(INTERVAL, warning);
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            task.next_round().await;
             for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
-                if let Err(error) = self.end_abandoned(&flow).await
-                    && let Some(error) = last_failure.news(&error)
-                {
-                    warn!(
-                        flow,
-                        error,
-                        "an interrupted drill left this flow paused, and Strait failed to resume the flow; retrying"
-                    );
-                }
+                task.report(&flow, self.end_abandoned(&flow).await);
             }
         }
     }
@@ -207,9 +200,10 @@ impl Drills {
     /// Rehearses flows at their intervals. Of several workers the one that runs a flow does it.
     async fn repeat(&self) {
         // What a flow has copied is compared once it is stored.
-        tokio::time::sleep(FIRST_PAUSE).await;
+        let mut task = Periodic::new(INTERVAL, "the scheduled drill did not produce a report")
+            .first_after(FIRST_PAUSE + INTERVAL);
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            task.next_round().await;
             for flow in &self.context.control.applied_flows().flows {
                 let id = flow.id();
                 let interval = i64::try_from(flow.rehearse_interval_ms).unwrap_or(i64::MAX);
@@ -226,9 +220,7 @@ impl Drills {
                 }
                 let author =
                     Author { name: "schedule".to_owned(), reason: "rehearse_interval_ms".to_owned() };
-                if let Err(error) = self.carry_out(&id, None, author).await {
-                    warn!(flow = id, %error, "the scheduled drill did not produce a report");
-                }
+                task.report(&id, self.carry_out(&id, None, author).await);
             }
         }
     }

@@ -12,9 +12,7 @@ use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::acl_as_request;
-use strait_replicator_flow::last_failure::LastFailure;
-use tokio::time::{sleep, timeout};
-use tracing::warn;
+use tokio::time::timeout;
 
 use super::FailoverOperations;
 use super::created_acls::created_for;
@@ -25,6 +23,7 @@ use super::steps::Steps;
 use crate::control::{Control, Document};
 use crate::failover::cluster_acls::{self, StoredAcl, likely_own_principal};
 use crate::failover::context::FailoverContext;
+use crate::periodic::Periodic;
 
 /// The ACLs of a cluster's topics when clients arrived there. It is stored at that cluster, and is lost or restored with its ACLs.
 const AT_ARRIVAL: &Document<Vec<StoredAcl>> = &Document::new("acls-at-arrival");
@@ -210,24 +209,16 @@ async fn read_changes(
 
 /// Keeps storing the changes at each active cluster, for the day when it no longer answers.
 pub(super) async fn keep_stored(operations: &FailoverOperations) {
-    let (context, mut failures) = (&operations.context, BTreeMap::<String, LastFailure>::new());
+    let context = &operations.context;
+    let mut task =
+        Periodic::new(INTERVAL, "failed to store the ACL changes that a failover would apply, retrying");
     loop {
-        sleep(INTERVAL).await;
+        task.next_round().await;
         for flow in &context.control.applied_flows().flows {
             if flow.paused || !follows_changes(&context.control, flow) || context.is_away(&flow.source) {
                 continue;
             }
-            match store_for_failover(operations, flow).await {
-                Ok(()) => drop(failures.remove(&flow.id())),
-                Err(error) => {
-                    if let Some(error) = failures.entry(flow.id()).or_default().news(&error) {
-                        warn!(
-                            flow = flow.id(),
-                            error, "failed to store the ACL changes that a failover would apply, retrying"
-                        );
-                    }
-                }
-            }
+            task.report(&flow.id(), store_for_failover(operations, flow).await);
         }
     }
 }

@@ -13,9 +13,8 @@ use strait_failover::topic_set::TopicSet;
 use strait_failover::{closed_side, permissions};
 use strait_replicator_core::acl_plan::TopicAcl;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::last_failure::LastFailure;
-use tokio::time::{Instant, sleep, timeout};
-use tracing::{info, warn};
+use tokio::time::{Instant, timeout};
+use tracing::info;
 
 use super::FailoverOperations;
 use super::created_acls::CreatedAcls;
@@ -24,6 +23,7 @@ use super::lock_out::deny_others;
 use super::outcome::NotDone;
 use super::steps::Steps;
 use crate::failover::cluster_acls::likely_own_principal;
+use crate::periodic::Periodic;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const LOOK_LIMIT: Duration = Duration::from_secs(60);
@@ -43,9 +43,9 @@ struct ClosedSide<'a> {
 /// Looks after the sources of all flows that a move has stopped, forever.
 pub(super) async fn keep_closed(operations: &FailoverOperations) {
     let (context, mut sides) = (&operations.context, BTreeMap::<String, ClosedSide<'_>>::new());
-    let mut failures = BTreeMap::<String, LastFailure>::new();
+    let mut task = Periodic::new(INTERVAL, "failed to deny writes at the inactive cluster, retrying");
     loop {
-        sleep(INTERVAL).await;
+        task.next_round().await;
         let mut before = std::mem::take(&mut sides);
         for flow in &context.control.applied_flows().flows {
             let are_up = !context.is_away(&flow.source) && !context.is_away(&flow.target);
@@ -69,21 +69,10 @@ pub(super) async fn keep_closed(operations: &FailoverOperations) {
                     }
                 });
             let scale = context.scale(flow);
-            match timeout(scale.apply(LOOK_LIMIT), Box::pin(side.look(flow, scale)))
-                .await
-                .map_err(NotDone::not_yet)
-                .flatten()
-            {
-                Ok(()) => {
-                    failures.remove(&id);
-                    sides.insert(id, side);
-                }
-                // The next look connects again.
-                Err(error) => {
-                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
-                        warn!(flow = id, error, "failed to deny writes at the inactive cluster, retrying");
-                    }
-                }
+            let looked = timeout(scale.apply(LOOK_LIMIT), Box::pin(side.look(flow, scale))).await;
+            // After a failure, the next look connects again.
+            if task.report(&id, looked.map_err(NotDone::not_yet).flatten()).is_some() {
+                sides.insert(id, side);
             }
         }
     }

@@ -29,6 +29,7 @@ use super::steps::Steps;
 use crate::control::{Document, OPERATION};
 use crate::failover::cluster_acls::StoredAcl;
 use crate::failover::{FailoverContext, cluster_acls};
+use crate::periodic::Periodic;
 
 /// The Write permissions of the source, which ACL sync withholds at the target.
 const WITHHELD: &Document<Vec<WritePermission>> = &Document::new("withheld-write-permissions");
@@ -326,7 +327,14 @@ async fn source_acls(leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
 pub(super) async fn keep_stored(context: &FailoverContext) {
     // By flow: until when its topics are listed again only if something has changed.
     let mut known = BTreeMap::<String, Instant>::new();
+    let warning = "failed to store the permissions that a failover would grant, retrying";
+    let mut task = Periodic::new(FIRST_INTERVAL, warning).first_after(Duration::ZERO);
+    let mut due = Instant::now();
     loop {
+        task.next_round().await;
+        if !has_new_flow(context, &mut known) && Instant::now() < due {
+            continue;
+        }
         let applied = context.control.applied_flows();
         for flow in applied.flows.iter().filter(|flow| !flow.paused && !context.is_away(&flow.source)) {
             let id = flow.id();
@@ -338,19 +346,21 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             {
                 continue;
             }
-            // If this fails, the next round tries again.
-            if store_for_failover(context, &leg).await.is_ok() {
+            let stored = store_for_failover(context, &leg).await;
+            // Nothing can be stored while an operation keeps the source closed, which is no fault.
+            if stored.is_err() && is_closed(context, flow) {
+                continue;
+            }
+            if task.report(&id, stored).is_some() {
                 known.insert(id, Instant::now() + context.scale(flow).extra(KEEP_INTERVAL));
             }
         }
-        let due = Instant::now() + KEEP_INTERVAL;
-        loop {
-            tokio::time::sleep(FIRST_INTERVAL).await;
-            if has_new_flow(context, &mut known) || Instant::now() >= due {
-                break;
-            }
-        }
+        due = Instant::now() + KEEP_INTERVAL;
     }
+}
+
+fn is_closed(context: &FailoverContext, flow: &Flow) -> bool {
+    context.active_record(flow).is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
 }
 
 /// Whether this daemon can look at a flow that is not `known`. Flows are forgotten when they stop, because a deleted flow loses its documents.
@@ -379,10 +389,7 @@ pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> 
         return Ok(());
     };
     // An operation may have closed the source meanwhile.
-    if context
-        .active_record(&leg.flow)
-        .is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
-    {
+    if is_closed(context, &leg.flow) {
         return Err(NotDone::not_yet("the source is closed"));
     }
     if control.document(&id, WITHHELD).map(Option::unwrap_or_default).as_ref() != Ok(&permissions) {

@@ -1,6 +1,6 @@
 //! Looks after a pair between operations: it does at a cluster that returns what an operation could not do while it was away.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -11,8 +11,7 @@ use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::last_failure::LastFailure;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tracing::{info, warn};
 
 use super::directives::{Directives, Roll};
@@ -21,6 +20,7 @@ use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way, writes};
 use crate::control::{Document, OPERATION};
+use crate::periodic::Periodic;
 
 /// The id of the last operation whose duty was done.
 const GUARDED: &Document<String> = &Document::new("operation-guarded");
@@ -37,8 +37,12 @@ const COPY_BACK_LIMIT: Duration = Duration::from_secs(30);
 impl FailoverOperations {
     /// Guards all pairs, forever.
     pub(super) async fn guard(&self) {
-        let mut failures: BTreeMap<String, LastFailure> = BTreeMap::new();
+        let warning =
+            "failed to complete a move at a cluster that was unreachable or refused a step earlier, retrying";
+        let mut task =
+            Periodic::new(INTERVAL, warning).first_after(Duration::ZERO).after_failure(AFTER_FAILURE);
         loop {
+            task.next_round().await;
             let applied = self.context.control.applied_flows();
             let attempts = applied.flows.iter().map(async |flow| {
                 (
@@ -50,22 +54,9 @@ impl FailoverOperations {
                         .and(self.tell_third_clusters(flow).await),
                 )
             });
-            let mut pause = INTERVAL;
             for (flow, result) in join_all(attempts).await {
-                let Err(error) = result else {
-                    failures.remove(&flow);
-                    continue;
-                };
-                pause = AFTER_FAILURE;
-                if let Some(error) = failures.entry(flow.clone()).or_default().news(&error) {
-                    warn!(
-                        flow,
-                        error,
-                        "failed to complete a move at a cluster that was unreachable or refused a step earlier, retrying"
-                    );
-                }
+                task.report(&flow, result);
             }
-            sleep(pause).await;
         }
     }
 

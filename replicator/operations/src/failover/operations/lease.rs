@@ -9,6 +9,7 @@ use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
 use crate::control::{ControlError, Document};
 use crate::failover::FailoverContext;
+use crate::periodic::Periodic;
 
 const RUNNER: &Document<RunnerRecord> = &Document::new("operation-runner");
 const TERMS: LeaseTerms = LeaseTerms::OPERATION;
@@ -88,14 +89,19 @@ impl Lease {
     /// Renews it until another daemon has taken over.
     pub(super) async fn keep(&self) {
         let mut record = self.record.clone();
+        let mut task = Periodic::new(
+            TERMS.renewal_interval,
+            "failed to renew the lease on a failover operation, retrying",
+        );
         while self.is_held() {
-            tokio::time::sleep(TERMS.renewal_interval).await;
+            task.next_round().await;
             record.renewals += 1;
             // A target that is away keeps others from taking over too.
-            let _ = self.context.control.read_documents(&self.flow).await;
+            let mut renewed = self.context.control.read_documents(&self.flow).await;
             if self.is_held() {
-                let _ = self.context.control.write_document(&self.flow, RUNNER, &record).await;
+                renewed = renewed.and(self.context.control.write_document(&self.flow, RUNNER, &record).await);
             }
+            task.report(&self.flow, renewed);
         }
     }
 }

@@ -11,10 +11,8 @@ use strait_failover::returned_range::{AnonymousCopies, AnonymousRange, CopyEnd, 
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Direction::ToTarget;
-use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::partition_reader::{Leader, PartitionReader, first_in};
-use tokio::time::{Instant, sleep, timeout};
-use tracing::warn;
+use tokio::time::{Instant, timeout};
 
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, places_of, read_each, selection_of, starts_at};
@@ -22,6 +20,7 @@ use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::records::NO_PRODUCER_ID;
+use crate::periodic::Periodic;
 
 /// By topic: its id, and the range of each partition.
 type Stored = BTreeMap<String, (String, BTreeMap<i32, ReturnedRange>)>;
@@ -278,10 +277,12 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
 
 /// Keeps the ranges of each resting flow up to date, if its opposite flow runs in this daemon.
 pub(super) async fn keep_stored(context: &FailoverContext) {
-    let (mut watched, mut failures) =
-        (BTreeMap::<(String, i64), Steps>::new(), BTreeMap::<String, LastFailure>::new());
+    let mut watched = BTreeMap::<(String, i64), Steps>::new();
+    let warning = "failed to record which offsets of the source were copied there from the target, retrying";
+    let mut task = Periodic::new(INTERVAL, warning).first_after(Duration::ZERO);
     loop {
-        let (mut before, mut pause) = (std::mem::take(&mut watched), INTERVAL);
+        task.next_round().await;
+        let mut before = std::mem::take(&mut watched);
         for writer in
             context.control.applied_flows().flows.iter().filter(|flow| !flow.paused && flow.has_producer_id())
         {
@@ -313,33 +314,18 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                     Steps::watching(context.clone(), &configured, &topics)
                 });
             let scale = context.scale(writer);
-            pause += scale.extra(INTERVAL_OF_LARGE_FLOW);
-            match timeout(scale.apply(ROUND_LIMIT), Box::pin(round(&steps, direction)))
-                .await
-                .map_err(NotDone::not_yet)
-                .flatten()
-            {
-                Ok(partitions) => {
-                    pause += INTERVAL_PER_PARTITION * u32::try_from(partitions).unwrap_or(u32::MAX);
-                    failures.remove(&id);
-                    if scale.is_large() {
-                        steps.forget_states();
-                    }
-                    watched.insert((id, role.generation), steps);
-                }
-                // The next round connects again.
-                Err(error) => {
-                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
-                        warn!(
-                            flow = id,
-                            error,
-                            "failed to record which offsets of the source were copied there from the target, retrying"
-                        );
-                    }
-                }
+            task.delay_next(scale.extra(INTERVAL_OF_LARGE_FLOW));
+            let done = timeout(scale.apply(ROUND_LIMIT), Box::pin(round(&steps, direction))).await;
+            // After a failure, the next round connects again.
+            let Some(partitions) = task.report(&id, done.map_err(NotDone::not_yet).flatten()) else {
+                continue;
+            };
+            task.delay_next(INTERVAL_PER_PARTITION * u32::try_from(partitions).unwrap_or(u32::MAX));
+            if scale.is_large() {
+                steps.forget_states();
             }
+            watched.insert((id, role.generation), steps);
         }
-        sleep(pause).await;
     }
 }
 

@@ -8,16 +8,14 @@ use serde::{Deserialize, Serialize};
 use strait_failover::group_round::Commits;
 use strait_failover::operation::Side;
 use strait_replicator_core::group::PartitionSync;
-use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::status::{FlowStatus, GroupStatus};
-use tokio::time::sleep;
-use tracing::warn;
 
 use super::outcome::NotDone;
 use super::progress::Place;
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::context::FailoverContext;
+use crate::periodic::Periodic;
 
 const REWINDS: &Document<Rewinds> = &Document::new("group-rewinds");
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -35,9 +33,9 @@ struct Rewind {
 
 /// Keeps storing the rewinds of the flows whose groups this daemon syncs.
 pub(super) async fn keep_stored(context: &FailoverContext) {
-    let mut failures = BTreeMap::<String, LastFailure>::new();
+    let mut task = Periodic::new(INTERVAL, "failed to store which groups a failover must rewind, retrying");
     loop {
-        sleep(INTERVAL).await;
+        task.next_round().await;
         for flow in &context.control.applied_flows().flows {
             let id = flow.id();
             if flow.paused || context.is_away(&flow.source) || context.is_away(&flow.target) {
@@ -48,17 +46,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             {
                 continue;
             }
-            match context.control.write_document(&id, REWINDS, &found).await {
-                Ok(()) => drop(failures.remove(&id)),
-                Err(error) => {
-                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
-                        warn!(
-                            flow = id,
-                            error, "failed to store which groups a failover must rewind, retrying"
-                        );
-                    }
-                }
-            }
+            task.report(&id, context.control.write_document(&id, REWINDS, &found).await);
         }
     }
 }

@@ -13,7 +13,6 @@ use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Isolation};
 use strait_replicator_flow::flow::ask_source_ends;
-use tracing::debug;
 
 use super::FailoverOperations;
 use super::progress::{Place, application_topics, places_of, selection_of};
@@ -21,6 +20,7 @@ use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::readiness::Clusters;
 use crate::failover::way_back::derive;
+use crate::periodic::Periodic;
 
 const DOCUMENT: &Document<Growths> = &Document::new("source-growth");
 /// Between measurements. It grows by a second for each [`PARTITIONS_PER_SECOND`].
@@ -75,7 +75,10 @@ impl SourceGrowth {
     pub(super) async fn watch(&self, operations: &FailoverOperations) {
         let clusters = Clusters::new(operations.context.clone());
         let mut interval = INTERVAL;
+        let warning = "failed to read or store the end offsets of the source partitions, retrying";
+        let mut task = Periodic::new(INTERVAL, warning).first_after(Duration::ZERO);
         for round in (0..SLOW_INTERVALS).cycle() {
+            task.next_round().await;
             let applied = operations.context.control.applied_flows();
             let configured = applied.flows.iter().filter(|flow| flow.may_keep_offsets());
             // After a failover, the active cluster grows long before a reverse flow exists.
@@ -93,13 +96,21 @@ impl SourceGrowth {
             self.flows().retain(|id, _| flows.iter().any(|flow| flow.id() == *id));
             let refresh = interval * SLOW_INTERVALS;
             let all = flows.iter().map(|flow| self.measure(operations, &clusters, flow, round == 0, refresh));
-            let partitions: usize = join_all(all).await.into_iter().sum();
-            interval = INTERVAL + Duration::from_secs((partitions / PARTITIONS_PER_SECOND) as u64);
-            tokio::time::sleep(interval).await;
+            let mut partitions = 0;
+            for (flow, (answered, result)) in flows.iter().zip(join_all(all).await) {
+                partitions += answered;
+                // The status already shows that a source is lost.
+                if !operations.context.is_away(&flow.source) {
+                    task.report(&flow.id(), result);
+                }
+            }
+            let extra = Duration::from_secs((partitions / PARTITIONS_PER_SECOND) as u64);
+            task.delay_next(extra);
+            interval = INTERVAL + extra;
         }
     }
 
-    /// Returns the number of partitions that have answered.
+    /// Returns the number of partitions that have answered, even if their offsets could not be stored.
     async fn measure(
         &self,
         operations: &FailoverOperations,
@@ -107,18 +118,21 @@ impl SourceGrowth {
         flow: &Flow,
         lists_topics: bool,
         refresh: Duration,
-    ) -> usize {
+    ) -> (usize, Result<(), String>) {
         let (context, id) = (&operations.context, flow.id());
         // A reverse moves no clients, and can take long.
         let is_moving =
             operations.running_of(flow).is_some_and(|running| running.kind != OperationKind::Reverse);
         if is_moving || operations.has_left_source(flow) {
             self.flows().entry(id).or_default().is_interrupted = true;
-            return 0;
+            return (0, Ok(()));
         }
         let clusters = clusters.scaled(context.scale(flow));
         let asked = clusters.ask(&flow.source, |source| high_watermarks(source, flow, lists_topics)).await;
-        let Ok((topics, answers)) = asked else { return 0 };
+        let (topics, answers) = match asked {
+            Ok(found) => found,
+            Err(reason) => return (0, Err(reason)),
+        };
         let (now_ms, partitions) = (unix_ms(), answers.len());
         let Measured { mut growths, is_interrupted } = self.flows().get(&id).cloned().unwrap_or_default();
         let stored = context.control.intact_document(&id, DOCUMENT).unwrap_or_default();
@@ -137,10 +151,11 @@ impl SourceGrowth {
             }
         }
         self.flows().insert(id.clone(), Measured { growths, is_interrupted: false });
-        if is_outdated && !context.is_away(&flow.target) && context.applied_flow(&id).is_some() {
-            store(context, &id, &to_store).await;
+        if !is_outdated || context.is_away(&flow.target) || context.applied_flow(&id).is_none() {
+            return (partitions, Ok(()));
         }
-        partitions
+        let written = context.control.write_document(&id, DOCUMENT, &to_store).await;
+        (partitions, written.map_err(|error| error.to_string()))
     }
 
     fn flows(&self) -> MutexGuard<'_, BTreeMap<String, Measured>> {
@@ -164,10 +179,4 @@ async fn high_watermarks(
     let answers =
         ask_source_ends(&source, places_of(&source, &topics).await, Isolation::ReadUncommitted).await;
     Ok((topics, answers))
-}
-
-async fn store(context: &FailoverContext, id: &str, growths: &Growths) {
-    if let Err(error) = context.control.write_document(id, DOCUMENT, growths).await {
-        debug!(flow = id, %error, "failed to store the end offsets of the source partitions, retrying");
-    }
 }

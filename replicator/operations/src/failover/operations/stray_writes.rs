@@ -11,8 +11,8 @@ use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::state_topic::Isolation;
-use tokio::time::{Instant, sleep, timeout};
-use tracing::{debug, error};
+use tokio::time::{Instant, timeout};
+use tracing::error;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
@@ -22,6 +22,7 @@ use super::unsent;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
 use crate::failover::records::NO_PRODUCER_ID;
+use crate::periodic::Periodic;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 const LOOK_LIMIT: Duration = Duration::from_secs(20);
@@ -58,8 +59,11 @@ impl StrayWrites {
     /// Watches the sources of all failed-over flows, forever.
     pub(super) async fn watch(&self, context: &FailoverContext) {
         let mut watches: BTreeMap<String, Watch> = BTreeMap::new();
+        let warning =
+            "failed to check whether applications still write to the source after the failover, retrying";
+        let mut task = Periodic::new(INTERVAL, warning);
         loop {
-            sleep(INTERVAL).await;
+            task.next_round().await;
             let mut before = std::mem::take(&mut watches);
             for flow in
                 context.control.applied_flows().flows.iter().filter(|flow| !context.is_away(&flow.source))
@@ -94,18 +98,12 @@ impl StrayWrites {
                     continue;
                 }
                 let scale = context.scale(flow);
-                match timeout(scale.apply(LOOK_LIMIT), Box::pin(watch.look())).await {
-                    Ok(Ok(found)) => self.note(&mut watch, &record, &found),
-                    // The next look connects again.
-                    failed => {
-                        debug!(
-                            flow = id,
-                            ?failed,
-                            "failed to check whether applications still write to the source after the failover"
-                        );
-                        continue;
-                    }
-                }
+                let looked = timeout(scale.apply(LOOK_LIMIT), Box::pin(watch.look())).await;
+                // After a failure, a new watch connects again.
+                let Some(found) = task.report(&id, looked.map_err(NotDone::not_yet).flatten()) else {
+                    continue;
+                };
+                self.note(&mut watch, &record, &found);
                 watch.steps.forget_states();
                 watch.due = Instant::now() + scale.extra(INTERVAL);
                 watches.insert(id, watch);

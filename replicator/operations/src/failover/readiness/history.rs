@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use strait_failover::readiness::{Readiness, RpoHistory, RpoHour, RpoSample};
 use strait_replicator_flow::clock::unix_ms;
-use tracing::debug;
 
 use super::lock;
-use crate::control::Document;
+use crate::control::{ControlError, Document};
 use crate::failover::FailoverContext;
+use crate::periodic::Periodic;
 
 /// Begins the names of the documents; the hour since 1970 follows.
 const NAME: &Document<RpoHour> = &Document::new("rpo/");
@@ -80,45 +80,48 @@ pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHist
 
 /// Writes it down, forever. Others do where the flow does not run here.
 pub(super) async fn keep(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>) {
-    let (mut written, mut pause) = (RpoHistory::hour_of(unix_ms()), FIRST_WRITE);
+    let mut written = RpoHistory::hour_of(unix_ms());
+    let warning = "failed to store the history of the replication lag (RPO), retrying";
+    let mut task = Periodic::new(WRITE_INTERVAL, warning).first_after(FIRST_WRITE);
     loop {
-        tokio::time::sleep(std::mem::replace(&mut pause, WRITE_INTERVAL)).await;
+        task.next_round().await;
         let now = RpoHistory::hour_of(unix_ms());
         if !context.status.has_partitions(id) {
             continue;
         }
-        // The last minutes of an hour that is over, too.
-        let mut hour = written;
-        while hour <= now && write(context, id, kept, hour).await {
-            written = hour;
-            hour += 1;
-        }
-        forget_old(context, id, now).await;
+        let stored = async {
+            // The last minutes of an hour that is over, too.
+            let first = written;
+            for hour in first..=now {
+                write(context, id, kept, hour).await?;
+                written = hour;
+            }
+            Ok(())
+        };
+        task.report(id, stored.await.and(forget_old(context, id, now).await));
     }
 }
 
-/// Whether the target has it.
-async fn write(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>, hour: i64) -> bool {
+async fn write(
+    context: &FailoverContext,
+    id: &str,
+    kept: &Mutex<KeptHistory>,
+    hour: i64,
+) -> Result<(), ControlError> {
     let document = {
         let kept = lock(kept);
         kept.samples.hour(hour, kept.produced_per_second)
     };
-    let written = context.control.write_document(id, &NAME.with_id(hour), &document).await;
-    match &written {
-        Ok(()) => lock(kept).is_written_here = true,
-        Err(error) => {
-            debug!(flow = id, %error, "failed to store the history of the replication lag (RPO), retrying")
-        }
-    }
-    written.is_ok()
+    context.control.write_document(id, &NAME.with_id(hour), &document).await?;
+    lock(kept).is_written_here = true;
+    Ok(())
 }
 
-async fn forget_old(context: &FailoverContext, id: &str, now: i64) {
+async fn forget_old(context: &FailoverContext, id: &str, now: i64) -> Result<(), ControlError> {
     let hours =
         context.control.document_ids(id, NAME).into_iter().filter_map(|hour| hour.parse::<i64>().ok());
     for hour in hours.filter(|hour| *hour < now - KEPT_HOURS) {
-        if let Err(error) = context.control.remove_document(id, &NAME.with_id(hour)).await {
-            debug!(flow = id, %error, "failed to delete an old part of the history of the replication lag (RPO), retrying");
-        }
+        context.control.remove_document(id, &NAME.with_id(hour)).await?;
     }
+    Ok(())
 }
