@@ -15,5 +15,7 @@ mod periodic;
 mod permissions;
 // The threads on which flows run.
 mod running_shards;
+// Waits for a condition within a step.
+mod wait;
 // Divides flows among several daemons.
 pub mod worker;

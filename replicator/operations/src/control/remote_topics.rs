@@ -9,7 +9,7 @@ use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::{Flow, OnLoss, Start};
 use strait_replicator_flow::status::{FlowStatus, TopicState};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 use tracing::warn;
 use utoipa::ToSchema;
 
@@ -17,6 +17,7 @@ use super::desired::{Asked, RESTART, request_name};
 use super::edit::offsets;
 use super::plan::ChangeKind;
 use super::{Control, ControlError, Edit, How, ResetTo};
+use crate::wait::Wait;
 
 /// For each step of a recopy.
 const STEP_LIMIT: Duration = Duration::from_secs(60);
@@ -285,13 +286,12 @@ impl Control {
             StateName::Waiting,
             StateName::BlockedByTransaction,
         ];
-        let deadline = Instant::now() + STEP_LIMIT;
-        while self.status().flow(id).is_some_and(|flow| {
-            flow.partitions.iter().any(|one| one.topic == topic && moving.contains(&one.state))
-        }) {
-            wait(deadline, "the topic was not paused").await?;
-        }
-        Ok(())
+        let is_paused = || {
+            !self.status().flow(id).is_some_and(|flow| {
+                flow.partitions.iter().any(|one| one.topic == topic && moving.contains(&one.state))
+            })
+        };
+        in_time(step_wait().until(is_paused).await, "the topic was not paused")
     }
 
     /// Moves all partitions to the beginning of the source, once the flow has created the remote topic again.
@@ -303,9 +303,9 @@ impl Control {
         how: &How,
     ) -> Result<(), ControlError> {
         let (flow, id) = (&sides.flow, sides.flow.id());
-        let deadline = Instant::now() + STEP_LIMIT;
+        let wait = step_wait();
         while !is_recreated(&sides.target, remote, topic.partitions.len()).await {
-            wait(deadline, "the flow did not create an empty remote topic").await?;
+            in_time(wait.pause().await, "the flow did not create an empty remote topic")?;
         }
         let numbers: Vec<i32> = topic.partitions.keys().copied().collect();
         let begins =
@@ -325,11 +325,9 @@ impl Control {
             &flow.target,
             written.map_err(|source| ControlError::Target { alias: flow.target.clone(), source })?,
         );
-        let deadline = Instant::now() + STEP_LIMIT;
-        while self.flow(&id).is_some_and(|flow| flow.requests.keys().any(|name| name.topic == topic.name)) {
-            wait(deadline, "the partitions were not reset").await?;
-        }
-        Ok(())
+        let is_reset =
+            || self.flow(&id).is_none_or(|flow| flow.requests.keys().all(|name| name.topic != topic.name));
+        in_time(step_wait().until(is_reset).await, "the partitions were not reset")
     }
 }
 
@@ -354,12 +352,14 @@ fn leads_back(flow: &Flow, flows: &[Flow]) -> bool {
     reached.contains(&flow.source)
 }
 
-async fn wait(deadline: Instant, failure: &str) -> Result<(), ControlError> {
-    if Instant::now() >= deadline {
-        return Err(ControlError::Unfinished(format!("{failure} within {STEP_LIMIT:?}")));
-    }
-    sleep(POLL_INTERVAL).await;
-    Ok(())
+fn step_wait() -> Wait {
+    Wait::every(POLL_INTERVAL).at_most(STEP_LIMIT)
+}
+
+fn in_time(is_in_time: bool, failure: &str) -> Result<(), ControlError> {
+    is_in_time
+        .then_some(())
+        .ok_or_else(|| ControlError::Unfinished(format!("{failure} within {STEP_LIMIT:?}")))
 }
 
 async fn delete(sides: &Sides, planned: &DeletedTopic, how: &How) -> Result<(), ControlError> {

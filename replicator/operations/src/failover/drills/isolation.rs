@@ -18,6 +18,7 @@ use crate::control::{Author, ControlError};
 use crate::failover::canary::FlowCanary;
 use crate::failover::operations::Leg;
 use crate::failover::reports::{ISOLATION, Isolation};
+use crate::wait::Wait;
 
 const PAUSED: &str = "the flow is paused";
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -100,17 +101,16 @@ impl Drills {
 
     /// Waits until the flow has reached the source's ends, again and again until that takes only a moment.
     async fn catch_up(&self, flow: &Flow, limit: Duration, canary: Option<&FlowCanary>) -> Found {
-        let (begun, leg) = (Instant::now(), self.leg(flow).await?);
+        let (wait, leg) = (Wait::every(LOOK_INTERVAL).at_most(limit), self.leg(flow).await?);
         loop {
             let (asked, ends) = (Instant::now(), leg.ends_to_copy().await.map_err(told)?);
             while !leg.behind(&self.context, &ends).await.map_err(told)?.is_empty()
                 || self.is_shown_as_paused(flow)
             {
-                if begun.elapsed() > limit {
+                if !wait.pause().await {
                     let backlog = leg.backlog(&self.context).await.map_err(told)?;
                     return Err(format!("still {backlog} offsets behind after {limit:?}"));
                 }
-                sleep(LOOK_INTERVAL).await;
             }
             if asked.elapsed() <= LEVEL + Duration::from_millis(flow.position_interval_ms) {
                 break;

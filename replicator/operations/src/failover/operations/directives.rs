@@ -9,11 +9,12 @@ use strait_failover::gateways::{
 };
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::outcome::NotDone;
 use super::progress::listed;
 use crate::failover::FailoverContext;
+use crate::wait::Wait;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// How long a write waits for a cluster that it can do without. The guard repeats it.
@@ -143,7 +144,7 @@ impl<'a> Directives<'a> {
         directive: &Directive,
         limit: Duration,
     ) -> Result<(), NotDone> {
-        let deadline = Instant::now() + limit;
+        let wait = Wait::every(POLL_INTERVAL).at_most(limit);
         loop {
             let began = Instant::now().into_std();
             let presences = timeout(limit, read_presences()).await.map_err(|_| {
@@ -157,13 +158,12 @@ impl<'a> Directives<'a> {
             );
             if missing.is_empty() {
                 return Ok(());
-            } else if Instant::now() >= deadline {
+            } else if !wait.pause().await {
                 return Err(NotDone::not_yet(format!(
                     "these gateway instances have not confirmed the switch's last directive: {}",
                     listed(&missing)
                 )));
             }
-            sleep(POLL_INTERVAL).await;
         }
     }
 }

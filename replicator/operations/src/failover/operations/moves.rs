@@ -9,7 +9,7 @@ use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tracing::info;
 
 use super::outcome::NotDone;
@@ -20,6 +20,7 @@ use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;
 use crate::failover::reports::REPORT;
+use crate::wait::Wait;
 
 /// How long a move waits for a reverse that Strait has begun automatically.
 const REVERSE_LIMIT: Duration = Duration::from_secs(10);
@@ -198,12 +199,8 @@ impl FailoverOperations {
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {
-        while self
-            .running_of(flow)
-            .is_some_and(|running| running.is_move && running.kind == OperationKind::Reverse)
-        {
-            sleep(INTERVAL).await;
-        }
+        let is_own_reverse = |running: Operation| running.is_move && running.kind == OperationKind::Reverse;
+        Wait::every(INTERVAL).until(|| !self.running_of(flow).is_some_and(is_own_reverse)).await;
     }
 
     /// The last operation, if it is an unplanned move that has left the flow's source behind.

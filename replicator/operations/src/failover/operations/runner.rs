@@ -20,6 +20,7 @@ use super::{FailoverOperations, findings, is_under_way};
 use crate::control::{ControlError, OPERATION};
 use crate::failover::FailoverContext;
 use crate::failover::hooks::{self, HookEvent};
+use crate::wait::Wait;
 
 /// Between attempts of a step, and between looks for a request to abort.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -78,15 +79,11 @@ impl Runner {
             return;
         };
         let mut runner = Self::new(operations.clone(), operation);
-        let superseded = async {
-            while !operations.is_superseded(&asked) {
-                sleep(RETRY_INTERVAL).await;
-            }
-        };
+        let superseded = Wait::every(RETRY_INTERVAL).until(|| operations.is_superseded(&asked));
         let ended = tokio::select! {
             ended = runner.carry_out(&lease) => ended,
             () = lease.keep() => Err(Stopped::TakenOver),
-            () = superseded => Err(Stopped::Superseded),
+            true = superseded => Err(Stopped::Superseded),
         };
         match ended {
             Ok(()) => {
@@ -260,17 +257,10 @@ impl Runner {
     /// One attempt. A request to abort interrupts it, and is returned as the error.
     async fn try_once(&mut self, step: Step, limit: Duration) -> Result<Tried, String> {
         let Self { operations, context, steps, operation, findings } = self;
-        let abort = async {
-            loop {
-                match abort_asked(context, operation) {
-                    Some(because) => return because,
-                    None => sleep(RETRY_INTERVAL).await,
-                }
-            }
-        };
+        let abort = Wait::every(RETRY_INTERVAL).until_some(|| abort_asked(context, operation));
         tokio::select! {
             biased;
-            because = abort => Err(because),
+            Some(because) = abort => Err(because),
             tried = timeout(limit, Box::pin(steps.perform(step, operations, operation, findings))) => {
                 Ok(tried.unwrap_or_else(|_| Err(NotDone::not_yet(format!("a cluster did not answer within {limit:?}")))))
             }

@@ -16,7 +16,7 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::RefillNote;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic};
 use strait_replicator_flow::status::Subject;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::age_limits;
 use super::grants;
@@ -27,6 +27,7 @@ use super::waiting::Waiting;
 use super::{positions, preparation};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
+use crate::wait::Wait;
 
 /// How long one attempt waits for a flow to start, for each step of its scale.
 const START_WAIT: Duration = Duration::from_secs(3);
@@ -457,12 +458,9 @@ impl Steps {
     /// stay `fenced`, so there the owners of the shards count.
     async fn await_copying(&self, id: &str, writes_to: Side) -> Result<(), NotDone> {
         // Another attempt at the step would list all topics again, and so slow down the start of a large flow.
-        let deadline = Instant::now() + self.scale().extra(START_WAIT);
-        while Instant::now() < deadline
-            && matches!(self.context.status.states().get(id), Some(StateName::Waiting | StateName::Paused))
-        {
-            sleep(START_POLL_INTERVAL).await;
-        }
+        let has_started =
+            || !matches!(self.context.status.states().get(id), Some(StateName::Waiting | StateName::Paused));
+        Wait::every(START_POLL_INTERVAL).at_most(self.scale().extra(START_WAIT)).until(has_started).await;
         let status = self
             .context
             .status

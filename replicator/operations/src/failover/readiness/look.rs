@@ -12,7 +12,6 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Routes};
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, SchemasState};
-use tokio::time::{Instant, sleep};
 
 use super::acls::AccessChecker;
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
@@ -22,6 +21,7 @@ use super::writers::{Writers, since_clients_left};
 use super::{Evaluations, brokers, gateway, history, reverse, schemas, stranded, topics};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
+use crate::wait::Wait;
 
 /// How long readiness waits for a starting flow to show its partitions. The copy task shows them twice a second.
 const START_LIMIT: Duration = Duration::from_secs(3);
@@ -211,7 +211,7 @@ fn known_source_topics(
 
 /// A flow that has just started or resumed shows its partitions and groups only after a moment, and must not be taken for one that has none.
 async fn status_after_start(daemon: &DaemonStatus, flow: &Flow, scale: Scale) -> Option<FlowStatus> {
-    let deadline = Instant::now() + START_LIMIT;
+    let wait = Wait::every(scale.apply(START_POLL_INTERVAL)).at_most(START_LIMIT);
     loop {
         let status = daemon.flow(&flow.id())?;
         // A resumed flow still shows the state `paused` until then.
@@ -224,10 +224,9 @@ async fn status_after_start(daemon: &DaemonStatus, flow: &Flow, scale: Scale) ->
         let may_be_starting = !flow.paused
             && status.last_error.is_none()
             && (shows_nothing || shows_ended_pause || status.awaits_group_sync() || awaits_schemas);
-        if !may_be_starting || Instant::now() >= deadline {
+        if !may_be_starting || !wait.pause().await {
             return Some(status);
         }
-        sleep(scale.apply(START_POLL_INTERVAL)).await;
     }
 }
 
