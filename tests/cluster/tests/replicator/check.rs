@@ -139,6 +139,17 @@ impl<'a> Admin<'a> {
     }
 }
 
+fn wait_reverse_flow(strait: &mut Strait, level: &str, found: &str) {
+    let is_shown = |check: &Value| {
+        check["check"] == "reverse_flow"
+            && check["level"] == level
+            && check["found"].as_str().is_some_and(|text| text.contains(found))
+    };
+    let shows =
+        |readiness: &Value| readiness["checks"].as_array().is_some_and(|all| all.iter().any(is_shown));
+    strait.wait_answer("/v1/flows/east--west/readiness", shows).expect("the check of the reverse flow");
+}
+
 #[test]
 fn each_missing_permission_is_named_and_its_fix_repairs_it() {
     let world = World::enter();
@@ -233,6 +244,15 @@ fn each_missing_permission_is_named_and_its_fix_repairs_it() {
     let plan = Plan::one_flow(&east.open_address(), &west.open_address(), "orders").with(keys);
     let mut strait = Strait::start(world.folder(), &plan).expect("strait");
     strait.wait_state("east--west", "running", HANG).expect("running");
+    // Readiness asks for the same permissions, such as the one to commit a group's offsets on the way back.
+    let (problem, to_commit) = granted
+        .iter()
+        .find(|(of, acl)| of["subject"] == "east" && acl.resource_name == "billing" && acl.operation == 3)
+        .expect("Read on the group");
+    admin(problem).delete(to_commit);
+    wait_reverse_flow(&mut strait, "failure", "Read on the group billing at east");
+    admin(problem).create(std::slice::from_ref(to_commit));
+    wait_reverse_flow(&mut strait, "ok", "");
     let run = |line: &str| {
         let output = Command::new(binary::path())
             .args(line.split(' '))
