@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// With these two limits an entry stays far below the size of a record that brokers accept.
@@ -10,7 +10,7 @@ const MOST_CHANGES: usize = 50;
 const LONGEST_VALUE: usize = 500;
 
 /// One value that a request changed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditedChange {
     /// The flow that the key belongs to, if any.
     pub flow: Option<String>,

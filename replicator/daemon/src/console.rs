@@ -3,6 +3,8 @@
 //! A page comes with its data, unless that needs a token: browsers send none with a page, so its script then asks for the data
 //! below `/v1/console/`.
 
+// The calls that changed something.
+mod calls;
 // The keys of a flow as the fields of a form.
 mod form;
 // The gateway as pages take it.
@@ -11,14 +13,14 @@ mod gateway;
 mod history;
 // Operations and drills as pages take them.
 mod reports;
-// What other routes tell.
-mod rest_values;
 // What the preview of a move adds to its dry run.
 mod stakes;
 // Verifications as pages take them.
 mod verifications;
 // The status as pages take it.
 mod views;
+// Workers as pages take them.
+mod workers;
 
 use std::collections::HashMap;
 
@@ -33,12 +35,14 @@ use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_http::{Caller, Need};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
+use strait_replicator_operations::control::AuditLog;
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::worker::WorkerRegistry;
 
 use crate::blocking::{Blocking, large_routes};
 use crate::health::HealthSource;
+use calls::Calls;
 use history::SharedHistory;
-use rest_values::{Calls, Settings};
 
 /// Where documents and their files are, and where content alone is.
 const DOCUMENTS: &str = "/console";
@@ -51,7 +55,8 @@ pub(crate) struct Daemon {
     pub(crate) failover: Failover,
     pub(crate) health: HealthSource,
     pub(crate) blocking: Blocking,
-    pub(crate) instance: String,
+    pub(crate) workers: WorkerRegistry,
+    pub(crate) audit: AuditLog,
     /// Documents then have no data, so that everybody may load them.
     pub(crate) needs_token: bool,
     /// What a route asks of its caller. Pages offer only what the caller may do.
@@ -62,23 +67,13 @@ pub(crate) struct Daemon {
 struct Console {
     daemon: Daemon,
     history: SharedHistory,
-    /// All other routes.
-    rest: Router,
-}
-
-/// What a page needs of other routes. It is read first, because a page must not wait for anything while it is rendered.
-#[derive(Default)]
-struct RestValues {
-    calls: Calls,
-    settings: Option<Settings>,
-    workers: Option<(Vec<Worker>, Vec<String>)>,
 }
 
 /// Adds the console to the routes of the REST interface.
 pub(crate) fn beside(rest: Router, daemon: Daemon) -> Router {
     let history = history::start(daemon.status.clone(), daemon.blocking.clone());
     let large = from_fn_with_state(daemon.blocking.clone(), large_routes);
-    let console = Console { daemon, history, rest: rest.clone() };
+    let console = Console { daemon, history };
     let pages = Router::new()
         .route("/", get(document))
         .route("/console", get(document))
@@ -159,7 +154,7 @@ impl Console {
         Session {
             name,
             role: role.name(),
-            instance: self.daemon.instance.clone(),
+            instance: self.daemon.audit.instance().to_owned(),
             version: env!("CARGO_PKG_VERSION"),
             may_call: Box::new(may_call),
         }
@@ -173,8 +168,13 @@ impl Console {
     ) -> (StatusCode, String) {
         let content = match page {
             Some(page) => {
-                let (values, console, page) = (self.rest_values(page).await, self.clone(), page.clone());
-                let render = move || console.content(&page, values, &asked(query), &console.session(caller));
+                // Rendering must not wait for a cluster, so the workers are read first.
+                let workers = match page {
+                    Page::Workers => Some(workers::list(&self.daemon.status, &self.daemon.workers).await),
+                    _ => None,
+                };
+                let (console, page) = (self.clone(), page.clone());
+                let render = move || console.content(&page, workers, &asked(query), &console.session(caller));
                 self.daemon.blocking.run(render).await
             }
             None => Err("such page".to_owned()),
@@ -185,29 +185,15 @@ impl Console {
         }
     }
 
-    async fn rest_values(&self, page: &Page) -> RestValues {
-        let mut values = RestValues::default();
-        if let Page::Flow { flow, .. } | Page::EditFlow { flow } = page
-            && self.daemon.status.states().contains_key(flow)
-        {
-            values.settings = rest_values::settings(&self.rest, flow).await;
-        }
-        match page {
-            Page::Overview
-            | Page::Flow { section: Section::Summary | Section::Events | Section::Losses, .. } => {
-                values.calls = rest_values::calls(&self.rest).await;
-            }
-            Page::Workers => values.workers = Some(rest_values::workers(&self.rest).await),
-            _ => {}
-        }
-        values
+    fn calls(&self) -> Calls {
+        Calls::of(self.daemon.audit.entries())
     }
 
     /// The error names what does not exist.
     fn content(
         &self,
         page: &Page,
-        values: RestValues,
+        workers: Option<(Vec<Worker>, Vec<String>)>,
         query: &strait_console::Query,
         session: &Session,
     ) -> Result<String, String> {
@@ -219,7 +205,7 @@ impl Console {
         match page {
             Page::Overview => {
                 let mut overview = self.overview(&flows, &clusters);
-                overview.events.extend(values.calls.events(unix_ms()));
+                overview.events.extend(self.calls().events(unix_ms()));
                 overview
                     .events
                     .extend(flows.iter().flat_map(|flow| reports::events(&self.daemon.failover, flow)));
@@ -228,16 +214,16 @@ impl Console {
             }
             Page::Clusters => Ok(strait_console::clusters(&self.overview(&flows, &clusters))),
             Page::Workers => {
-                let (workers, errors) = values.workers.ok_or("such page")?;
+                let (workers, errors) = workers.ok_or("such page")?;
                 Ok(strait_console::workers(&self.overview(&flows, &clusters), &workers, &errors, session))
             }
             Page::NewFlow => Ok(strait_console::form(&form::of_new_flow(&clusters), session)),
             Page::EditFlow { flow } => {
-                let settings = values.settings.ok_or_else(|| format!("flow {flow}"))?;
-                Ok(strait_console::form(&form::of_flow(flow, &settings), session))
+                let desired = self.daemon.health.control.flow(flow).ok_or_else(|| format!("flow {flow}"))?;
+                Ok(strait_console::form(&form::of_flow(flow, &desired), session))
             }
             Page::Flow { flow, section } => {
-                let details = self.section(find(flow)?, &flows, *section, values);
+                let details = self.section(find(flow)?, &flows, *section);
                 Ok(strait_console::flow(&details, *section, query, session))
             }
             Page::Topic { flow, topic } => {
@@ -281,31 +267,26 @@ impl Console {
     }
 
     /// The same with what only this section shows, because those lists can be long.
-    fn section<'a>(
-        &self,
-        status: &'a FlowStatus,
-        flows: &[FlowStatus],
-        section: Section,
-        values: RestValues,
-    ) -> FlowDetails<'a> {
+    fn section<'a>(&self, status: &'a FlowStatus, flows: &[FlowStatus], section: Section) -> FlowDetails<'a> {
         let failover = &self.daemon.failover;
         let has_partitions = matches!(section, Section::Topics | Section::Partitions);
         let partitions = if has_partitions { views::partitions(status, None) } else { Vec::new() };
         let mut details = self.details(status, flows, None, partitions);
-        details.settings = values.settings.map(Settings::shown);
+        details.settings = self.daemon.health.control.flow(&status.id).as_ref().map(views::settings);
         if section == Section::Summary {
             details.gateway = gateway::of_flow(failover, &status.id);
         }
         match section {
             Section::Summary | Section::Events => {
-                let calls = values.calls.events(details.now_ms);
+                let calls = self.calls().events(details.now_ms);
                 details.events.extend(calls.into_iter().filter(|call| call.flow == status.id));
                 details.events.extend(reports::events(failover, status));
                 details.events.sort_by_key(|event| event.at_ms);
             }
             Section::Losses => {
+                let calls = self.calls();
                 for loss in &mut details.losses {
-                    loss.skipped_by = values.calls.who_skipped(&status.id, loss);
+                    loss.skipped_by = calls.who_skipped(&status.id, loss);
                 }
             }
             Section::Configs => details.configs = views::configs(status),

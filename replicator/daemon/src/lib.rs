@@ -20,6 +20,10 @@ mod log;
 mod pause_ends;
 // Tells the other workers about this worker's shards.
 mod reporting;
+// The values of the configuration with their origins.
+mod settings;
+// The list of the workers that share flows.
+mod workers;
 // The status as metrics, as REST and as pages for people.
 mod console;
 mod metrics;

@@ -157,7 +157,8 @@ pub(crate) fn router(sources: Sources, registry: Registry) -> Router {
         status: status.clone(),
         failover: sources.failover.clone(),
         health: HealthSource::from_ref(&sources),
-        instance: sources.audit.instance().to_owned(),
+        workers: sources.workers.clone(),
+        audit: sources.audit.clone(),
         needs_token,
         need: access::need,
     };

@@ -4,8 +4,9 @@ use serde_json::Value;
 use strait_console::view::{FlowForm, FormKey, Input};
 use strait_replicator_flow::configuration::{Flow, Key, Kind};
 use strait_replicator_flow::status::ClusterStatus;
+use strait_replicator_operations::control::{DesiredFlow, tag_of};
 
-use super::rest_values::Settings;
+use crate::settings::{self, Origin};
 
 /// The keys that make up a flow's id, and so can't be edited.
 const ENDS: [&str; 2] = ["source", "target"];
@@ -22,13 +23,14 @@ pub(super) fn of_new_flow(clusters: &[ClusterStatus]) -> FlowForm {
     FlowForm { flow: None, tag: None, keys: keys.collect() }
 }
 
-pub(super) fn of_flow(flow: &str, settings: &Settings) -> FlowForm {
+pub(super) fn of_flow(flow: &str, desired: &DesiredFlow) -> FlowForm {
+    let settings = settings::of_flow(desired, str::to_owned);
     let keys = Flow::KEYS.iter().filter(|key| !ENDS.contains(&key.name())).filter_map(|key| {
-        let setting = settings.values.iter().find(|setting| setting.key == key.name())?;
-        let (is_default, is_overridden) = (setting.origin == "default", setting.origin == "rest");
+        let setting = settings.iter().find(|setting| setting.key == key.name())?;
+        let (is_default, is_overridden) = (setting.origin == Origin::Default, setting.origin == Origin::Rest);
         Some(FormKey { is_default, is_overridden, ..field(key, &setting.value) })
     });
-    FlowForm { flow: Some(flow.to_owned()), tag: settings.tag.clone(), keys: keys.collect() }
+    FlowForm { flow: Some(flow.to_owned()), tag: Some(tag_of(&desired.flow)), keys: keys.collect() }
 }
 
 fn field(key: &Key, value: &Value) -> FormKey {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use strait_console::view::{
     Acl, Check, Cluster, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss, NotCopied, Overview,
-    Partition, Replay,
+    Partition, Replay, Setting,
 };
 use strait_failover::readiness::Readiness;
 use strait_replicator_core::rename::is_canary_topic;
@@ -12,8 +12,10 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{
     BrokerStatus, ClusterStatus, FlowStatus, GroupPartitionStatus, GroupStatus, PartitionStatus,
 };
+use strait_replicator_operations::control::DesiredFlow;
 
 use super::history::{FlowHistory, is_problem};
+use crate::settings;
 
 pub(super) fn overview<'a>(
     flows: &'a [FlowStatus],
@@ -225,4 +227,16 @@ fn partition(status: &PartitionStatus) -> Partition<'_> {
         lag_records: status.lag_records,
         lag_seconds: status.lag_seconds,
     }
+}
+
+pub(super) fn settings(desired: &DesiredFlow) -> Vec<Setting> {
+    let shown = |settings::Setting { key, value, origin, at_ms, by, reason }| Setting {
+        key,
+        value: value.to_string(),
+        origin: <&str>::from(origin).to_owned(),
+        at_ms,
+        by,
+        reason,
+    };
+    settings::of_flow(desired, str::to_owned).into_iter().map(shown).collect()
 }

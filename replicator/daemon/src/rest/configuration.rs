@@ -5,16 +5,15 @@ use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use strait_http::{AuditedChanges, Problem};
-use strait_replicator_flow::configuration::Key;
-use strait_replicator_operations::control::{Control, DesiredFlow, Reloaded, tag_of, values_outside_flows};
+use strait_replicator_operations::control::{Control, Reloaded, tag_of, values_outside_flows};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, unchanged};
+use crate::settings::{Origin, Setting, of_flow};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -22,56 +21,6 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         .routes(routes!(get_flow_configuration))
         .routes(routes!(reload_configuration))
         .routes(routes!(plan_configuration))
-}
-
-/// Where a value comes from.
-#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-enum Origin {
-    Default,
-    /// The configuration file, or a variable of the environment in its place.
-    File,
-    /// A change while the flow was running.
-    Rest,
-}
-
-/// A value of the configuration. Secrets are stars.
-#[derive(Debug, Serialize, ToSchema)]
-struct Setting {
-    key: String,
-    #[schema(value_type = Value)]
-    value: Value,
-    origin: Origin,
-    /// When it was changed.
-    at_ms: Option<i64>,
-    /// Who changed it.
-    by: Option<String>,
-    reason: Option<String>,
-}
-
-impl Setting {
-    fn of(path: String, key: &Key, value: Value) -> Self {
-        let is_default = key.default.is_some_and(|default| default() == value);
-        let origin = if is_default { Origin::Default } else { Origin::File };
-        Self { key: path, value, origin, at_ms: None, by: None, reason: None }
-    }
-}
-
-fn of_flow(desired: &DesiredFlow, path: impl Fn(&str) -> String) -> Vec<Setting> {
-    let values = desired.flow.values().into_iter().map(|(key, value)| {
-        let setting = Setting::of(path(key.name()), key, value);
-        match desired.changed.get(key.name()) {
-            Some(changed) => Setting {
-                origin: Origin::Rest,
-                at_ms: Some(changed.at_ms),
-                by: Some(changed.changed_by.clone()),
-                reason: Some(changed.reason.clone()),
-                ..setting
-            },
-            None => setting,
-        }
-    });
-    values.collect()
 }
 
 /// The values of all keys.
