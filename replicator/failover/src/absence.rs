@@ -4,6 +4,16 @@ use crate::active_side::ActiveRecord;
 use crate::operation::{Operation, OperationKind};
 use crate::topic_set::TopicSet;
 
+/// The state of a flow as people see it. REST also calls a flow `paused` if it copies nothing because clients work at its target;
+/// `is_failed_over` is `None` if they do not.
+pub fn shown_state(state: &str, is_failed_over: Option<bool>) -> &str {
+    match (state, is_failed_over) {
+        ("paused", Some(true)) => "failed_over",
+        ("paused", Some(false)) => "inactive",
+        _ => state,
+    }
+}
+
 /// What is known about the flow and its pair.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
+use strait_failover::absence::shown_state;
 use strait_replicator_core::copy::StateName;
 use utoipa::ToSchema;
 
@@ -37,11 +38,7 @@ impl FlowStatus {
 
     /// The state as people see it. Programs still read `paused` in `state`.
     pub fn shown_state(&self) -> &'static str {
-        match &self.inactive {
-            Some(inactive) if self.is_resting() && inactive.is_failed_over => "failed_over",
-            Some(_) if self.is_resting() => "inactive",
-            _ => self.state.as_str(),
-        }
+        shown_state(self.state.as_str(), self.inactive.as_ref().map(|inactive| inactive.is_failed_over))
     }
 
     /// What the source holds beyond the position came from the target, so it is not a backlog.
