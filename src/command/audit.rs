@@ -1,7 +1,8 @@
 //! `strait audit`: who changed what of a running replicator.
 
-use serde_json::Value;
+use strait_http::AuditedChange;
 
+use super::daemon::answers::parse;
 use super::daemon::{DaemonArguments, Request, WatchArguments, flow, rows_of, show};
 use super::kafka::{Columns, Output, print_unwrapped, time};
 use crate::Failure;
@@ -58,7 +59,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if matches!(arguments.output, Output::Table | Output::Wide | Output::Csv) {
             let entries = answer["entries"].as_array_mut().into_iter().flatten();
             for changes in entries.filter_map(|entry| entry.get_mut("changes")) {
-                *changes = in_words(changes).into();
+                *changes = in_words(&parse::<Vec<_>>(changes)?).into();
             }
         }
         if let (Some(entries), Some(last)) = (answer["entries"].as_array_mut(), arguments.last) {
@@ -77,9 +78,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 /// Such as `paused: false -> true`.
-fn in_words(changes: &Value) -> String {
-    let words = |change: &Value| {
-        format!("{}: {} -> {}", change["key"].as_str().unwrap_or_default(), change["from"], change["to"])
-    };
-    changes.as_array().into_iter().flatten().map(words).collect::<Vec<_>>().join("; ")
+fn in_words(changes: &[AuditedChange]) -> String {
+    Vec::from_iter(changes.iter().map(|AuditedChange { key, from, to, .. }| format!("{key}: {from} -> {to}")))
+        .join("; ")
 }

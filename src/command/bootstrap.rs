@@ -12,6 +12,8 @@ use strait_client::{Active, ActiveCluster, BootstrapServer};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+use super::daemon::answers::failover::ActiveSide;
+use super::daemon::answers::parse;
 use super::daemon::{DaemonArguments, flow};
 use super::kafka::run_async;
 use crate::stop::daemon_stop_requested;
@@ -198,20 +200,17 @@ fn reason(failure: Failure) -> String {
 
 /// What a replicator answers; no side may be open while a failover runs.
 fn side(answer: &Value, clusters: &Clusters) -> Result<Option<ActiveCluster>, String> {
-    if answer["side"].is_null() {
+    let ActiveSide { side, cluster, bootstrap, .. } = parse(answer).map_err(reason)?;
+    if side.is_none() {
         return Ok(None);
     }
-    let name = answer["cluster"]
-        .as_str()
-        .ok_or_else(|| format!("the replicator's response names no cluster: {answer}"))?;
-    if clusters.contains_key(name) {
-        return named(clusters, name).map(Some);
+    let name = cluster.ok_or_else(|| format!("the replicator's response names no cluster: {answer}"))?;
+    if clusters.contains_key(&name) {
+        return named(clusters, &name).map(Some);
     }
-    let addresses = answer["bootstrap"].as_array().into_iter().flatten();
-    let bootstrap: Vec<String> = addresses.filter_map(|address| Some(address.as_str()?.to_owned())).collect();
     match bootstrap.is_empty() {
         true => Err(format!("the replicator's response has no broker addresses: {answer}")),
-        false => Ok(Some(ActiveCluster { name: name.to_owned(), bootstrap })),
+        false => Ok(Some(ActiveCluster { name, bootstrap })),
     }
 }
 

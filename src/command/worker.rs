@@ -3,6 +3,8 @@
 use clap::Subcommand;
 use serde_json::json;
 
+use super::daemon::answers::flows::Workers;
+use super::daemon::answers::parse;
 use super::daemon::{DaemonArguments, show};
 use super::kafka::{Columns, Output, confirm};
 use crate::{Failure, output};
@@ -66,10 +68,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             arguments.daemon.ask(&["v1", "workers", worker, "drain"], Some(&question))?
         }
     };
-    if answer["workers"].as_array().is_some_and(Vec::is_empty) {
+    let Workers { workers, errors } = parse(&answer)?;
+    if workers.is_empty() {
         output::tell("there are no workers, because the configuration does not set `worker_group`");
     }
-    for error in answer["errors"].as_array().into_iter().flatten().filter_map(|error| error.as_str()) {
+    for error in errors {
         output::tell(&format!("the list is incomplete: {error}"));
     }
     if matches!(arguments.action, Action::Drain { dry_run: false, .. }) {

@@ -26,7 +26,7 @@ fn said(output: &Output) -> String {
 /// A replicator that answers everything with the same flows and partitions; gives its address and what it is asked.
 fn replicator() -> (String, Receiver<Asked>) {
     serve(|[line, ..]| {
-        let row = r#"{"id": "east--west", "state": "running", "topic": "orders", "partition": 0, "lag_records": 1, "lag_seconds": 1.4e-52, "records_per_second": 1.4e-52, "last_error": "source broker 1: kafka-1.example:9092: Connection refused (os error 111), and more words than fit into the line"}"#;
+        let row = r#"{"id": "east--west", "source": "east", "target": "west", "state": "running", "topic": "orders", "partition": 0, "detail": "", "lag_records": 1, "lag_seconds": 1.4e-52, "records_per_second": 1.4e-52, "last_error": "source broker 1: kafka-1.example:9092: Connection refused (os error 111), and more words than fit into the line"}"#;
         let (status, body) = match line.split(' ').nth(1).unwrap_or_default() {
             "/livez" => ("200 OK", "ok\n".to_owned()),
             "/readyz" => {
@@ -36,6 +36,10 @@ fn replicator() -> (String, Receiver<Asked>) {
                 let problem = r#"{"type": "urn:strait:problem:flow-not-found", "detail": "there is no flow `nowhere`"}"#;
                 ("404 Not Found", problem.to_owned())
             }
+            path if path.ends_with("/topics") => (
+                "200 OK",
+                r#"{"topics": [{"topic": "orders", "partition_count": 1, "running": 0}]}"#.to_owned(),
+            ),
             _ => ("200 OK", format!(r#"{{"flows": [{row}], "partitions": [{row}], "workers": []}}"#)),
         };
         (status.to_owned(), body)

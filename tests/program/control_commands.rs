@@ -7,6 +7,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::Receiver;
 
 use crate::support::server::{Asked, serve};
+use crate::support::terminal::flow;
 use serde_json::{Value, json};
 
 fn strait(settings: &Path, address: &str, arguments: &[&str]) -> Output {
@@ -44,10 +45,8 @@ fn replicator() -> (String, Receiver<Asked>) {
             "copied_again": 0, "skipped": 1 }] });
         let problem = |kind: &str, detail: &str| json!({ "type": format!("urn:strait:problem:{kind}"), "detail": detail });
         let (status, body) = match path {
-            "GET /v1/flows" => ("200 OK", json!({ "flows": [{ "id": "east--west" }] })),
-            "GET /v1/flows/east--west" => {
-                ("200 OK", json!({ "id": "east--west", "state": states.next().unwrap_or("paused") }))
-            }
+            "GET /v1/flows" => ("200 OK", json!({ "flows": [flow("running")] })),
+            "GET /v1/flows/east--west" => ("200 OK", flow(states.next().unwrap_or("paused"))),
             "GET /v1/flows/east--west/config" => {
                 let value = |key: &str, value: Value, origin: &str| json!({ "key": key, "value": value, "origin": origin });
                 let values =
@@ -56,7 +55,7 @@ fn replicator() -> (String, Receiver<Asked>) {
             }
             "GET /v1/flows/east--west/partitions" => (
                 "200 OK",
-                json!({ "partitions": [{ "topic": "orders", "partition": 3, "state": "running" }] }),
+                json!({ "partitions": [{ "topic": "orders", "partition": 3, "state": "running", "detail": "" }] }),
             ),
             "POST /v1/flows" => ("409 Conflict", problem("flow-exists", "there is a flow `east--west`")),
             "DELETE /v1/flows/east--west" => ("200 OK", change("deleted")),
@@ -79,7 +78,7 @@ fn replicator() -> (String, Receiver<Asked>) {
                 ("422 Unprocessable Content", json!({ "detail": "can't be used", "problems": [wrong] }))
             }
             "POST /v1/config:plan" | "POST /v1/config:reload" => {
-                ("200 OK", json!({ "changes": [change("changed")], "problems": [] }))
+                ("200 OK", json!({ "changes": [change("changed")], "after_restart": [] }))
             }
             "GET /v1/config" => {
                 ("200 OK", json!({ "values": [{ "key": "cache_dir", "value": "/x", "origin": "file" }] }))

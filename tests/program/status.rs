@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::terminal::{Terminal, health, topic_set};
+use crate::support::terminal::{Terminal, health, idle_answer, topic_set};
 
 fn with_health(health: Value) -> Terminal {
     let flow = json!({ "id": "east--west", "source": "east", "target": "west", "state": "running",
@@ -12,7 +12,7 @@ fn with_health(health: Value) -> Terminal {
         "GET /v1/flows" => json!({ "flows": [flow] }),
         "GET /v1/flows/east--west" => flow.clone(),
         _ if request.contains("south") => Value::Null,
-        _ => json!({}),
+        _ => idle_answer(request),
     })
 }
 
@@ -64,7 +64,7 @@ fn a_daemon_without_the_model_is_not_called_healthy() {
 fn a_gateway_shows_client_ids_as_text_and_a_silent_instance_as_unknown() {
     let instance = |name: &str, is_silent: bool| {
         json!({ "name": name, "is_silent": is_silent, "cluster": "east", "reaches": ["east", "west"], "connections": 2,
-            "clients": { "a\u{1b}[2J": 2 } })
+            "address": "a:1", "seen_at_ms": 0, "clients": { "a\u{1b}[2J": 2 } })
     };
     let gateway = json!({ "cluster": "east", "phase": "serving", "instances": [instance("one", false), instance("two", true)] });
     let terminal = Terminal::new(move |_| gateway.clone());

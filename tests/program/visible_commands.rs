@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use serde_json::{Value, json};
 
-use crate::support::terminal::{Terminal, health, topic_set};
+use crate::support::terminal::{Terminal, health, idle_answer, topic_set};
 
 fn with_sets(sets: &[Value]) -> Terminal {
     let health = health(sets);
@@ -13,9 +13,9 @@ fn with_sets(sets: &[Value]) -> Terminal {
     Terminal::new(move |request| match request {
         "GET /v1/health" => health.clone(),
         "GET /v1/flows/east--west/config" => {
-            json!({ "values": [{ "key": "topic_settings", "value": tables }] })
+            json!({ "values": [{ "key": "topic_settings", "value": tables, "origin": "file" }] })
         }
-        _ => json!({}),
+        _ => idle_answer(request),
     })
 }
 
@@ -98,6 +98,7 @@ fn after_a_move_the_flow_is_the_way_back() {
     set["copies"][0]["flow"] = json!("west--east");
     let terminal = Terminal::new(move |request| match request {
         "GET /v1/health" => health(std::slice::from_ref(&set)),
+        _ if request.starts_with("POST") => idle_answer(request),
         _ => json!({ "started_at_ms": if request.contains("west--east") { 2 } else { 1 } }),
     });
     for (line, route) in [("flow pause", "pause"), ("failover abort", "operation/abort")] {
@@ -139,10 +140,14 @@ fn a_wait_prints_its_result_as_json() {
     let terminal = Terminal::new(move |request| match request {
         "GET /v1/flows/east--west/partitions" => {
             now_ms.set(now_ms.get() + 1_000);
-            json!({ "partitions": [{ "state": "running", "position": 5, "source_end": 5, "lag_measured_at_ms": now_ms.get() }] })
+            json!({ "partitions": [{ "topic": "orders", "partition": 0, "state": "running", "detail": "",
+                "position": 5, "source_end": 5, "lag_measured_at_ms": now_ms.get() }] })
         }
-        "GET /v1/flows/west--east" => json!({ "state": "paused", "target": "east", "inactive": {} }),
-        _ => json!({}),
+        "GET /v1/flows/west--east" => {
+            json!({ "id": "west--east", "source": "west", "target": "east", "state": "paused",
+            "inactive": { "is_failed_over": false, "next_step": "" } })
+        }
+        _ => idle_answer(request),
     });
     for (flow, code, result, left) in [
         ("east--west", 0, "caught_up", Some(0)),
@@ -166,8 +171,10 @@ fn a_plan_names_the_file_and_the_line_of_an_error() {
 
 #[test]
 fn the_preview_of_a_deletion_says_that_topics_stay() {
-    let terminal =
-        Terminal::new(|_| json!({ "dry_run": true, "topics": { "removed": [{ "topic": "orders" }] } }));
+    let terminal = Terminal::new(|_| {
+        json!({ "flow": "east--west", "dry_run": true, "kind": "deleted", "applied": "at_once", "settings": [],
+            "topics": { "added": [], "removed": [{ "topic": "orders", "remote_topic": "east.orders" }] } })
+    });
     terminal.expect("flow delete east--west --dry-run", 0, &["would stop copying", "records stay"]);
 }
 

@@ -1,8 +1,10 @@
 //! The overrides of the configuration file, which are changes by REST: listing them, and `strait config reset`.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use strait_replicator::drift::Drift;
 
+use crate::command::daemon::answers::configuration::DriftRemoved;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{
     self, ChangeArguments, DaemonArguments, Request, change_rows, flow, show_change,
 };
@@ -45,8 +47,7 @@ const COLUMNS: Columns = Columns {
 
 /// Reads the drift, and warns if it may be incomplete.
 pub(super) fn read(daemon: &DaemonArguments) -> Result<Drift, Failure> {
-    let answer = daemon.call(&Request::get(&["v1", "config", "drift"]))?.body;
-    let drift: Drift = serde_json::from_value(answer).map_err(|error| Failure::Failed(error.into()))?;
+    let drift: Drift = daemon.call_as(&Request::get(&["v1", "config", "drift"]))?;
     for alias in &drift.unread_clusters {
         output::tell(&format!(
             "warning: the replicator has not been able to read cluster {alias}, which may store further overrides"
@@ -85,15 +86,15 @@ pub(super) fn reset(arguments: &ResetArguments) -> Result<(), Failure> {
         let request = Request { method: "POST", body: Some(&body), ..Request::get(&["v1", "config:reset"]) };
         arguments.change.call(&arguments.daemon, request, is_dry)
     };
-    let changes = |answer: &Value| answer["changes"].as_array().cloned().unwrap_or_default();
     arguments.change.confirmed(
         arguments.yes,
         "discard these changes, so that the configuration file applies again",
-        &|| Ok(change_rows(&changes(&call(true)?))),
+        &|| Ok(change_rows(&parse::<DriftRemoved>(&call(true)?)?.changes)),
     )?;
     let answer = call(false)?;
-    if changes(&answer).is_empty() {
+    let DriftRemoved { changes } = parse(&answer)?;
+    if changes.is_empty() {
         output::tell("no overrides");
     }
-    show_change(arguments.output, &answer, &changes(&answer))
+    show_change(arguments.output, &answer, &changes)
 }

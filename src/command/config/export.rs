@@ -9,6 +9,7 @@ use strait_replicator::drift::{Override, OverrideKind};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
 use super::drift;
+use crate::command::daemon::answers::configuration::Settings;
 use crate::command::daemon::{DaemonArguments, Request};
 use crate::{Failure, import, load, output};
 
@@ -34,14 +35,12 @@ pub(super) fn run(arguments: &ExportArguments) -> Result<(), Failure> {
 }
 
 fn running_flows(daemon: &DaemonArguments) -> Result<String, Failure> {
-    let answer = daemon.call(&Request::get(&["v1", "config"]))?.body;
+    let Settings { values } = daemon.call_as(&Request::get(&["v1", "config"]))?;
     let mut flows: BTreeMap<usize, Map<String, Value>> = BTreeMap::new();
-    for setting in
-        answer["values"].as_array().into_iter().flatten().filter(|setting| setting["origin"] != "default")
-    {
-        let place = setting["key"].as_str().and_then(|key| key.strip_prefix("flows[")?.split_once("]."));
+    for setting in values.into_iter().filter(|setting| setting.origin != "default") {
+        let place = setting.key.strip_prefix("flows[").and_then(|key| key.split_once("]."));
         if let Some((index, key)) = place.and_then(|(index, key)| Some((index.parse().ok()?, key))) {
-            flows.entry(index).or_default().insert(key.to_owned(), setting["value"].clone());
+            flows.entry(index).or_default().insert(key.to_owned(), setting.value);
         }
     }
     Ok(import::toml(&json!({ "flows": Vec::from_iter(flows.into_values()) })))

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use strait_replicator::drift::Override;
 
+use crate::command::daemon::answers::configuration::{Change, ChangedKey, Reloaded};
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, show_change, show_values};
 use crate::command::kafka::{Output, printable};
 use crate::{Cause, Failure, load, output, yaml};
@@ -93,14 +95,19 @@ pub(super) fn reload(arguments: &ReloadArguments) -> Result<(), Failure> {
 
 /// Prints the differences between the file and the running configuration, and returns their number.
 fn show_changes(output: Output, answer: &Value) -> Result<usize, Failure> {
-    let list = |field: &str| answer[field].as_array().into_iter().flatten();
+    let Reloaded { dry_run, changes, keys, after_restart: later, hidden, warnings } = parse(answer)?;
     // A key outside the flows gets a row like that of a flow's setting.
-    let of_key = |key: &Value| json!({ "kind": "changed", "dry_run": answer["dry_run"], "applied": key["applied"], "settings": [key] });
-    let changes: Vec<Value> = list("keys").map(of_key).chain(list("changes").cloned()).collect();
-    let later: Vec<&str> = list("after_restart").filter_map(Value::as_str).collect();
-    let count = changes.iter().filter(|change| change["kind"] != "unchanged").count() + later.len();
-    let hidden: Vec<Override> =
-        list("hidden").filter_map(|one| serde_json::from_value(one.clone()).ok()).collect();
+    let of_key = |ChangedKey { setting, applied }| Change {
+        flow: None,
+        dry_run: dry_run == Some(true),
+        kind: "changed".to_owned(),
+        applied,
+        settings: vec![setting],
+        topics: None,
+        warnings: Vec::new(),
+    };
+    let changes = Vec::from_iter(keys.into_iter().map(of_key).chain(changes));
+    let count = changes.iter().filter(|change| change.kind != "unchanged").count() + later.len();
     if count == 0 {
         output::tell(if hidden.is_empty() {
             "nothing changes"
@@ -115,11 +122,11 @@ fn show_changes(output: Output, answer: &Value) -> Result<usize, Failure> {
             later.join(", ")
         ));
     }
-    let warnings = list("warnings").filter_map(Value::as_str).map(str::to_owned);
-    for warning in warnings.chain(hidden.iter().map(Override::describe)) {
+    let overrides = hidden.iter().filter_map(|one| parse::<Override>(one).ok());
+    for warning in warnings.into_iter().chain(overrides.map(|one| one.describe())) {
         output::tell(&format!("warning: {}", printable(&warning)));
     }
-    Ok(count + list("hidden").count())
+    Ok(count + hidden.len())
 }
 
 /// The text of a file; YAML becomes TOML, which the replicator reads.

@@ -4,6 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
+use super::answers::configuration::{Change, ChangedSetting};
 use super::{DaemonArguments, Request};
 use crate::command::kafka::{Columns, Output, confirm, preview, print, print_answer, printable};
 use crate::{Failure, output};
@@ -83,35 +84,30 @@ const COLUMNS: Columns = Columns {
 };
 
 /// What changes did, a row for each setting and topic.
-pub(in crate::command) fn change_rows(changes: &[Value]) -> Planned {
+pub(in crate::command) fn change_rows(changes: &[Change]) -> Planned {
     let mut rows = Vec::new();
     for change in changes {
-        let mut row = |what: Value, name: &Value, from: &Value, to: &Value| {
-            let applied = change["applied"].clone();
-            rows.push(vec![change["flow"].clone(), what, name.clone(), from.clone(), to.clone(), applied]);
+        let mut row = |what: &str, name: Option<&str>, from: Value, to: Value| {
+            rows.push(vec![json!(change.flow), json!(what), json!(name), from, to, json!(change.applied)]);
         };
-        let (kind, none) = (&change["kind"], Value::Null);
-        let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-        let settings = list(&change["settings"]);
-        if settings.is_empty() {
-            row(kind.clone(), &none, &none, &none);
+        if change.settings.is_empty() {
+            row(&change.kind, None, Value::Null, Value::Null);
         }
-        for setting in settings {
-            let [from, to] = ["from", "to"].map(|side| {
-                match setting[side].as_u64().filter(|_| setting["key"] == "paused_until_ms") {
-                    Some(ms) => json!(
-                        humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
-                    ),
-                    None => setting[side].clone(),
-                }
-            });
-            row(kind.clone(), &setting["key"], &from, &to);
+        for ChangedSetting { key, from, to } in &change.settings {
+            let shown = |value: &Value| match value.as_u64().filter(|_| key == "paused_until_ms") {
+                Some(ms) => json!(
+                    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
+                ),
+                None => value.clone(),
+            };
+            row(&change.kind, Some(key), shown(from), shown(to));
         }
-        for topic in list(&change["topics"]["added"]) {
-            row(json!("topic added"), &topic["topic"], &none, &topic["remote_topic"]);
+        let Some(topics) = &change.topics else { continue };
+        for names in &topics.added {
+            row("topic added", Some(&names.topic), Value::Null, json!(names.remote_topic));
         }
-        for topic in list(&change["topics"]["removed"]) {
-            row(json!("topic removed"), &topic["topic"], &topic["remote_topic"], &none);
+        for names in &topics.removed {
+            row("topic removed", Some(&names.topic), json!(names.remote_topic), Value::Null);
         }
     }
     (&COLUMNS, rows)
@@ -124,20 +120,19 @@ const SELECTING: [&str; 2] = ["topics", "topics_exclude"];
 pub(in crate::command) fn show_change(
     output: Output,
     answer: &Value,
-    changes: &[Value],
+    changes: &[Change],
 ) -> Result<(), Failure> {
     for change in changes {
-        let flow = change["flow"].as_str().unwrap_or_default();
-        for warning in change["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        let flow = change.flow.as_deref().unwrap_or_default();
+        for warning in &change.warnings {
             output::tell(&format!("warning: {}", printable(warning)));
         }
-        if change["applied"] == "flow_restart" && change["kind"] == "changed" && !flow.is_empty() {
-            let verb = if change["dry_run"] == true { "would be" } else { "is" };
+        if change.applied == "flow_restart" && change.kind == "changed" && !flow.is_empty() {
+            let verb = if change.dry_run { "would be" } else { "is" };
             output::tell(&format!("{flow}: the flow {verb} restarted to apply this change"));
         }
-        let selects = |setting: &Value| setting["key"].as_str().is_some_and(|key| SELECTING.contains(&key));
-        if change["topics"].is_null()
-            && change["settings"].as_array().is_some_and(|all| all.iter().any(selects))
+        if change.topics.is_none()
+            && change.settings.iter().any(|setting| SELECTING.contains(&setting.key.as_str()))
         {
             output::tell(&format!(
                 "{flow}: the topics that this adds or removes are unknown, because the source was not reached"
@@ -149,9 +144,7 @@ pub(in crate::command) fn show_change(
     }
     let (columns, mut rows) = change_rows(changes);
     // Formats for programs keep the words that programs compare.
-    if matches!(output, Output::Table | Output::Wide)
-        && changes.iter().any(|change| change["dry_run"] == true)
-    {
+    if matches!(output, Output::Table | Output::Wide) && changes.iter().any(|change| change.dry_run) {
         for row in &mut rows {
             if let Some((_, planned)) = PLANNED.iter().find(|(done, _)| row[1] == *done) {
                 row[1] = json!(planned);
@@ -174,6 +167,7 @@ const PLANNED: [(&str, &str); 6] = [
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::command::daemon::answers::parse;
 
     #[test]
     fn each_setting_and_topic_has_a_row() {
@@ -182,7 +176,9 @@ mod tests {
             "settings": [{ "key": "topics", "from": ["a"], "to": ["a", "b"] }],
             "topics": { "added": [{ "topic": "b", "remote_topic": "east.b" }], "removed": [] },
         });
-        let (columns, rows) = change_rows(&[change, json!({ "flow": "a--b", "kind": "unchanged" })]);
+        let unchanged = json!({ "flow": "a--b", "dry_run": false, "kind": "unchanged", "applied": "at_once", "settings": [] });
+        let (columns, rows) =
+            change_rows(&[change, unchanged].map(|change| parse(&change).expect("a change")));
         assert!(rows.iter().all(|row| row.len() == columns.all.len()));
         let texts: Vec<String> = rows.iter().map(|row| json!(row[..5]).to_string()).collect();
         assert_eq!(

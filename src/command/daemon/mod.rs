@@ -2,12 +2,12 @@
 
 // Which replicator is asked.
 mod address;
+// The fields of answers that commands act on.
+pub(super) mod answers;
 // Options and answers of commands that change something.
 mod change;
 // Tokens and trusted certificates.
 mod credentials;
-// The state of a flow as people see it.
-mod flow_state;
 // Requests and answers.
 mod http;
 // What errors mean.
@@ -19,18 +19,19 @@ mod wait;
 // The same again and again.
 mod watch;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use strait_health::Health;
 
 use super::kafka::{Columns, Output, print, print_answer};
 use crate::{Failure, output};
 use address::{Given, with_scheme};
+use answers::parse;
 use credentials::Credentials;
 use http::Server;
 
 pub(super) use address::checked_address;
 pub(super) use change::{ChangeArguments, change_rows, show_change};
-pub(super) use flow_state::{failover_note, shown_state};
 pub(super) use http::{Answer, Request, agent};
 pub(super) use values::show_values;
 pub(super) use wait::WaitArguments;
@@ -64,12 +65,7 @@ impl DaemonArguments {
     }
 
     pub(super) fn health(&self) -> Result<Health, Failure> {
-        let answer = self.call(&Request::get(&["v1", "health"]))?.body;
-        serde_json::from_value(answer).map_err(|error| {
-            Failure::Failed(anyhow::anyhow!(
-                "failed to read the replicator's health; use the same version of `strait`: {error}"
-            ))
-        })
+        self.call_as(&Request::get(&["v1", "health"]))
     }
 
     fn server(&self) -> Result<Server, Failure> {
@@ -85,6 +81,10 @@ impl DaemonArguments {
     /// Reads what the replicator has in memory. Names stand in the path as they are.
     pub(super) fn read(&self, path: &[&str]) -> Result<Value, Failure> {
         self.read_rows(path, Vec::new())
+    }
+
+    pub(super) fn read_as<T: DeserializeOwned>(&self, path: &[&str]) -> Result<T, Failure> {
+        parse(&self.read(path)?)
     }
 
     /// Reads the rows of a list that match a query. An older replicator may ignore the query.
@@ -136,6 +136,10 @@ impl DaemonArguments {
             None => Ok(answer),
         }
     }
+
+    pub(super) fn call_as<T: DeserializeOwned>(&self, request: &Request) -> Result<T, Failure> {
+        parse(&self.call(request)?.body)
+    }
 }
 
 /// The name of a flow, also as MirrorMaker 2 writes it: `east->west` is `east--west`.
@@ -163,6 +167,13 @@ pub(super) fn show(output: Output, answer: &Value, rows: &str, columns: &Columns
 pub(super) fn rows_of(answer: &Value, rows: &str, columns: &Columns) -> Vec<Vec<Value>> {
     let found = answer[rows].as_array().into_iter().flatten();
     found.map(|row| columns.all.iter().map(|column| row[*column].clone()).collect()).collect()
+}
+
+/// Removes rows from an answer. `kept` has one value for each row, in their order.
+pub(super) fn retain_rows(answer: &mut Value, rows: &str, mut kept: impl Iterator<Item = bool>) {
+    if let Some(rows) = answer[rows].as_array_mut() {
+        rows.retain(|_| kept.next() == Some(true));
+    }
 }
 
 /// Whether a change was made by an operation, which begins the reason with its own kind.

@@ -1,8 +1,8 @@
 //! Settings of a replicator with where each is from.
 
-use serde_json::Value;
-
-use super::{Answer, show};
+use super::answers::configuration::{Setting, Settings};
+use super::answers::parse;
+use super::{Answer, retain_rows, show};
 use crate::command::kafka::{Columns, Output};
 use crate::{Cause, Failure, output};
 
@@ -17,14 +17,14 @@ pub(in crate::command) fn show_values(
     below: &str,
 ) -> Result<(), Failure> {
     let Answer { mut body, etag, .. } = answer;
-    if let Some(values) = body["values"].as_array_mut() {
-        let is_below = |value: &Value| value["key"].as_str().is_some_and(|key| key.starts_with(below));
-        if !below.is_empty() && !values.iter().any(is_below) {
-            let message = format!("no key begins with `{below}`; `strait config show` lists all keys");
-            return Err(Failure::known(Cause::NotFound, message));
-        }
-        values.retain(|value| is_below(value) && (!changed || value["origin"] != "default"));
+    let Settings { values } = parse(&body)?;
+    if !below.is_empty() && !values.iter().any(|setting| setting.key.starts_with(below)) {
+        let message = format!("no key begins with `{below}`; `strait config show` lists all keys");
+        return Err(Failure::known(Cause::NotFound, message));
     }
+    let is_shown =
+        |setting: &Setting| setting.key.starts_with(below) && (!changed || setting.origin != "default");
+    retain_rows(&mut body, "values", values.iter().map(is_shown));
     match etag {
         Some(etag) if output.is_whole() => body["etag"] = etag.into(),
         Some(etag) => output::tell(&format!("ETag: {etag}")),

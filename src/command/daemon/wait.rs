@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use super::answers::configuration::LongCall;
+use super::answers::parse;
 use super::http::{self, Answer, Request, Server};
 use super::problem::failure;
 use crate::{Cause, Failure, output};
@@ -63,14 +65,12 @@ pub(super) fn operation(server: &Server, location: &str) -> Result<Answer, Failu
     let path = ["v1", "operations", id];
     let (begun, mut is_told) = (Instant::now(), false);
     loop {
-        let mut answer = server.ask(&Request::get(&path), http::KNOWN_WITHIN)?;
-        match answer.body["state"].as_str() {
-            Some("running") => {}
-            Some("done") => {
-                answer.body = answer.body["result"].take();
-                return Ok(answer);
-            }
-            _ => return Err(failed(id, &answer.body["error"])),
+        let answer = server.ask(&Request::get(&path), http::KNOWN_WITHIN)?;
+        let LongCall { state, result, error } = parse(&answer.body)?;
+        match state.as_str() {
+            "running" => {}
+            "done" => return Ok(Answer { body: result, ..answer }),
+            _ => return Err(failed(id, &error)),
         }
         if !is_told {
             output::tell(&format!("operation {id} is running; Ctrl-C stops waiting, not the operation"));

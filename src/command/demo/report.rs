@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use comfy_table::{Table, presets};
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 use strait_client::ClientConfig;
 use tokio::time::{Instant, sleep};
 
 use super::orders::{GROUP, Run, TOPIC, end_offsets};
 use super::processes::Processes;
 use crate::command::daemon::agent;
+use crate::command::daemon::answers::failover::Gateway;
+use crate::command::daemon::answers::flows::{Flow, Group, GroupPartition};
 
 const FLOW: &str = "east--west";
 const REMOTE_TOPIC: &str = "east.orders";
@@ -24,8 +26,8 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 pub(super) struct Report {
     http: String,
     clusters: [ClientConfig; 2],
-    flow: Value,
-    group: Value,
+    flow: Option<Flow>,
+    group: Option<Group>,
     /// The clients, if they use the gateway. Their counts are then shown instead of the flow's.
     clients: Option<Arc<Run>>,
     /// The gateway's active cluster, if the replicator has named it at the last look.
@@ -37,15 +39,8 @@ pub(super) struct Summary {
     /// `None` if the cluster did not say how many orders it has.
     at_east: Option<i64>,
     at_west: Option<i64>,
-    group: Vec<GroupOffsets>,
+    group: Vec<GroupPartition>,
     group_state: String,
-}
-
-/// A group's place on both sides.
-struct GroupOffsets {
-    partition: i64,
-    east: i64,
-    west: Option<i64>,
 }
 
 impl Report {
@@ -56,32 +51,25 @@ impl Report {
             ..ClientConfig::default()
         };
         let clusters = [cluster(processes.east()), cluster(processes.west())];
-        Self {
-            http: processes.http(),
-            clusters,
-            flow: Value::Null,
-            group: Value::Null,
-            clients,
-            active: None,
-        }
+        Self { http: processes.http(), clusters, flow: None, group: None, clients, active: None }
     }
 
     /// Asks the replicator; what it does not answer about the flow stays as it was.
     pub(super) async fn look(&mut self) {
         if self.clients.is_some() {
-            let gateway = self.get(&format!("/v1/flows/{FLOW}/gateway")).await.unwrap_or_default();
-            self.active = gateway["cluster"].as_str().map(str::to_owned);
+            let gateway = self.get::<Gateway>(&format!("/v1/flows/{FLOW}/gateway")).await;
+            self.active = gateway.map(|gateway| gateway.cluster);
             return;
         }
         if let Some(flow) = self.get(&format!("/v1/flows/{FLOW}")).await {
-            self.flow = flow;
+            self.flow = Some(flow);
         }
         if let Some(group) = self.get(&format!("/v1/flows/{FLOW}/groups/{GROUP}")).await {
-            self.group = group;
+            self.group = Some(group);
         }
     }
 
-    async fn get(&self, path: &str) -> Option<Value> {
+    async fn get<T: DeserializeOwned + Send + 'static>(&self, path: &str) -> Option<T> {
         let (agent, url) = (agent(&self.http, ANSWER_LIMIT), format!("{}{path}", self.http));
         let asked = tokio::task::spawn_blocking(move || {
             let mut response = agent.get(&url).call().ok()?;
@@ -111,31 +99,25 @@ impl Report {
     }
 
     fn cells(&self) -> [String; 6] {
-        let number =
-            |name: &str| self.flow[name].as_i64().map_or("?".to_owned(), |number| number.to_string());
-        let state = self.flow["state"].as_str().unwrap_or("starting").to_owned();
-        let rate = format!("{:.0}", self.flow["records_per_second"].as_f64().unwrap_or(0.0));
-        let (east, west) = self
-            .places()
-            .iter()
-            .fold((0, 0), |(east, west), place| (east + place.east, west + place.west.unwrap_or(0)));
+        let flow = self.flow.as_ref();
+        let state = flow.map_or("starting", |flow| &flow.state).to_owned();
+        let rate = known(flow.and_then(|flow| flow.records_per_second).map(|rate| format!("{rate:.0}")));
+        let copied = known(flow.and_then(|flow| flow.records_total));
+        let lag = known(flow.and_then(|flow| flow.lag_records));
+        let places = self.places();
+        let east = known(places.iter().map(|place| place.source_offset).reduce(i64::saturating_add));
+        let west = known(places.iter().filter_map(|place| place.target_offset).reduce(i64::saturating_add));
         let group = format!("{east} at east, {west} at west ({})", self.group_state());
-        [FLOW.to_owned(), state, rate, number("records_total"), number("lag_records"), group]
+        [FLOW.to_owned(), state, rate, copied, lag, group]
     }
 
     fn group_state(&self) -> &str {
-        self.group["group"]["state"].as_str().unwrap_or("unknown")
+        self.group.as_ref().map_or("unknown", |answer| &answer.group.state)
     }
 
-    fn places(&self) -> Vec<GroupOffsets> {
-        let partitions = self.group["partitions"].as_array().into_iter().flatten();
-        let of_topic = partitions.filter(|place| place["topic"] == TOPIC);
-        let place = |place: &Value| GroupOffsets {
-            partition: place["partition"].as_i64().unwrap_or(-1),
-            east: place["source_offset"].as_i64().unwrap_or(0),
-            west: place["target_offset"].as_i64(),
-        };
-        of_topic.map(place).collect()
+    fn places(&self) -> Vec<GroupPartition> {
+        let partitions = self.group.iter().flat_map(|answer| &answer.partitions);
+        partitions.filter(|place| place.topic == TOPIC).cloned().collect()
     }
 
     /// Waits until everything is copied and the group is synced, for at most `limit`. Killed processes start again meanwhile.
@@ -166,14 +148,18 @@ impl Report {
     }
 }
 
+fn known(number: Option<impl ToString>) -> String {
+    number.map_or_else(|| "?".to_owned(), |number| number.to_string())
+}
+
 impl Summary {
     fn is_complete(&self) -> bool {
         self.verdict().is_ok()
     }
 
     fn is_group_there(&self) -> bool {
-        let translated = self.group.iter().filter_map(|place| place.west).sum::<i64>();
-        let is_whole = self.group.iter().all(|place| place.west.is_some());
+        let translated = self.group.iter().filter_map(|place| place.target_offset).sum::<i64>();
+        let is_whole = self.group.iter().all(|place| place.target_offset.is_some());
         self.group_state == "synced" && is_whole && translated > 0
     }
 
@@ -194,19 +180,18 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [at_east, at_west] =
-            [self.at_east, self.at_west].map(|count| count.map_or("?".to_owned(), |count| count.to_string()));
+        let [at_east, at_west] = [self.at_east, self.at_west].map(known);
         writeln!(out, "{at_east} orders in {TOPIC} at east, {at_west} in {REMOTE_TOPIC} at west")?;
         write!(out, "group {GROUP} is {}", self.group_state)?;
         if self.is_group_there() {
             write!(out, ": it would resume at west with its very next order")?;
         }
         for place in &self.group {
-            let west = place.west.map_or_else(|| "nowhere".to_owned(), |west| west.to_string());
+            let west = place.target_offset.map_or_else(|| "nowhere".to_owned(), |west| west.to_string());
             write!(
                 out,
                 "\n  partition {}: offset {} at east is {west} at west",
-                place.partition, place.east
+                place.partition, place.source_offset
             )?;
         }
         Ok(())

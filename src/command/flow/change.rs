@@ -13,6 +13,8 @@ use super::limit::{self, LimitArguments};
 use super::settings::{Setting, body, setting, wrong_setting};
 use super::update;
 use crate::Failure;
+use crate::command::daemon::answers::flows::Flow;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
 use crate::command::kafka::{Output, time};
 
@@ -141,10 +143,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> R
             );
             let path = ["v1", "flows", flow];
             let request = || Request { method: "DELETE", ..Request::get(&path) };
-            let planned = || {
-                let change = of.change.call(daemon, request(), true)?;
-                Ok(change_rows(std::slice::from_ref(&change)))
-            };
+            let planned = || Ok(change_rows(&[parse(&of.change.call(daemon, request(), true)?)?]));
             of.change.confirmed(yes, &format!("delete flow {flow}"), &planned)?;
             of.apply(daemon, output, request(), &Value::Null, Effect::Deleted)
         }
@@ -172,14 +171,12 @@ fn ends(flow: &str, settings: &Map<String, Value>) -> Result<Vec<(&'static str, 
 
 /// Warns if clients work at the flow's target. If the flow cannot be read, the change itself says why.
 fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) {
-    let Ok(status) = daemon.read(&["v1", "flows", flow]) else { return };
-    let (Some(target), Some(next_step)) =
-        (status["target"].as_str(), status["inactive"]["next_step"].as_str())
-    else {
+    let Ok(Flow { target, inactive: Some(inactive), .. }) = daemon.read_as(&["v1", "flows", flow]) else {
         return;
     };
     crate::output::tell(&format!(
-        "warning: clients have moved to {target}, and this command does not move them back. Next step: {next_step}"
+        "warning: clients have moved to {target}, and this command does not move them back. Next step: {}",
+        inactive.next_step
     ));
 }
 

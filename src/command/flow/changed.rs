@@ -6,6 +6,7 @@ use super::choice::FlowChoice;
 use super::chosen_topic::ChosenTopic;
 use super::effect::Effect;
 use crate::Failure;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, show_change};
 use crate::command::kafka::Output;
 
@@ -48,7 +49,7 @@ impl Changed {
     ) -> Result<(), Failure> {
         let request = Request { body: Some(body).filter(|body| !body.is_null()), ..request };
         let change = self.change.call(daemon, request, false)?;
-        show_change(output, &change, std::slice::from_ref(&change))?;
+        show_change(output, &change, &[parse(&change)?])?;
         effect.wait(daemon, &self.wait, self.flow.copying(daemon)?)
     }
 }

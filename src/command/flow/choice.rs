@@ -3,6 +3,8 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use crate::command::daemon::answers::failover::Started;
+use crate::command::daemon::answers::flows::Flows;
 use crate::command::daemon::{DaemonArguments, Request, flow};
 use crate::{Cause, Failure, output};
 
@@ -49,13 +51,18 @@ impl FlowChoice {
     /// clients are known to work at the source.
     pub(super) fn unmoved(&self, daemon: &DaemonArguments) -> Result<&str, Failure> {
         self.or_else(|| {
-let sets = daemon.health()?.topic_sets;
-let (flow, flows) = (only(sets.iter().map(|set| &set.flow))?, daemon.read(&["v1", "flows"])?);
-let has_failed_over = flows["flows"].as_array().into_iter().flatten().any(|one| one["inactive"]["is_failed_over"] == true);
-if has_failed_over || sets.iter().any(|set| set.producers_at.as_ref() != Some(&set.source)) {
-let back = format!("{}--{}", sets[0].target, sets[0].source);
-return Err(Failure::WrongInput(format!("error: name the flow, {flow} or {back}, because clients have moved or Strait cannot tell where they work"))); }
-Ok(flow) })
+            let sets = daemon.health()?.topic_sets;
+            let flow = only(sets.iter().map(|set| &set.flow))?;
+            let Flows { flows } = daemon.read_as(&["v1", "flows"])?;
+            let has_failed_over = flows.iter().flat_map(|one| &one.inactive).any(|inactive| inactive.is_failed_over);
+            if has_failed_over || sets.iter().any(|set| set.producers_at.as_ref() != Some(&set.source)) {
+                let back = format!("{}--{}", sets[0].target, sets[0].source);
+                return Err(Failure::WrongInput(format!(
+                    "error: name the flow, {flow} or {back}, because clients have moved or Strait cannot tell where they work"
+                )));
+            }
+            Ok(flow)
+        })
     }
 
     /// By default, the direction that has had the latest operation.
@@ -74,8 +81,8 @@ Ok(flow) })
             let flow = only(sets.iter().map(|set| &set.flow))?;
             let back = format!("{}--{}", sets[0].target, sets[0].source);
             let begun_at =
-                |flow: &str| match daemon.call(&Request::get(&[&["v1", "flows", flow], route].concat())) {
-                    Ok(answer) => Ok(answer.body["started_at_ms"].as_i64()),
+                |flow: &str| match daemon.call_as(&Request::get(&[&["v1", "flows", flow], route].concat())) {
+                    Ok(Started { started_at_ms, .. }) => Ok(started_at_ms),
                     Err(failure) if failure.cause() == Some(Cause::NotFound) => Ok(None),
                     Err(failure) => Err(failure),
                 };

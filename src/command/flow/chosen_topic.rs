@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 use super::choice::FlowChoice;
 use super::effect::wait_topic;
 use crate::Failure;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, show_change};
 use crate::command::kafka::Output;
 
@@ -102,6 +103,6 @@ impl ChosenTopic<'_> {
         body: Map<String, Value>,
     ) -> Result<(), Failure> {
         let change = self.call(daemon, verb, &Value::Object(body), false)?;
-        show_change(output, &change, std::slice::from_ref(&change))
+        show_change(output, &change, &[parse(&change)?])
     }
 }

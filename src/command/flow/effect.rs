@@ -1,7 +1,6 @@
 //! Whether a change has taken effect, by what the replicator says of a flow.
 
-use serde_json::Value;
-
+use crate::command::daemon::answers::flows::{Flow, Partition, PartitionList};
 use crate::command::daemon::{DaemonArguments, Request, WaitArguments};
 use crate::{Cause, Failure};
 
@@ -26,8 +25,8 @@ impl Effect {
         flow: &str,
     ) -> Result<(), Failure> {
         wait.until_done(&|| {
-            let state = match daemon.call(&Request::get(&["v1", "flows", flow])) {
-                Ok(answer) => Some(answer.body),
+            let state = match daemon.call_as(&Request::get(&["v1", "flows", flow])) {
+                Ok(status) => Some(status),
                 Err(failure) if failure.cause() == Some(Cause::NotFound) => None,
                 Err(failure) => return Err(failure),
             };
@@ -36,18 +35,18 @@ impl Effect {
     }
 
     /// Why it is not there yet, by the flow's status.
-    fn missing(self, flow: &str, status: Option<&Value>) -> Option<String> {
+    fn missing(self, flow: &str, status: Option<&Flow>) -> Option<String> {
         let Some(status) = status else {
             return (self != Self::Deleted).then(|| format!("there is no flow {flow}"));
         };
-        let state = status["state"].as_str().unwrap_or("unknown");
+        let state = status.state.as_str();
         let is_done = match self {
             Self::Paused => state == "paused",
             Self::Running => RUNNING.contains(&state),
             Self::Settled => state == "paused" || RUNNING.contains(&state),
             Self::Deleted => false,
         };
-        let reason = status["last_error"].as_str().map_or_else(String::new, |error| format!(": {error}"));
+        let reason = status.last_error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
         (!is_done).then(|| format!("{flow} is {state}{reason}"))
     }
 }
@@ -64,27 +63,29 @@ pub(super) fn wait_topic(
     })
 }
 
-pub(super) fn read_partitions(daemon: &DaemonArguments, flow: &str, topic: &str) -> Result<Value, Failure> {
+pub(super) fn read_partitions(
+    daemon: &DaemonArguments,
+    flow: &str,
+    topic: &str,
+) -> Result<Vec<Partition>, Failure> {
     let path = ["v1", "flows", flow, "partitions"];
-    Ok(daemon.call(&Request { query: vec![("topic", topic)], ..Request::get(&path) })?.body)
+    let list: PartitionList =
+        daemon.call_as(&Request { query: vec![("topic", topic)], ..Request::get(&path) })?;
+    Ok(list.partitions)
 }
 
 /// The first partition that is meant and not done, with its state.
 pub(super) fn missing_partition(
-    answer: &Value,
+    found: &[Partition],
     topic: &str,
     partitions: &[i32],
     is_done: fn(&str) -> bool,
 ) -> Option<String> {
-    let is_meant = |partition: &&Value| {
-        let number = partition["partition"].as_i64();
-        let is_one = partitions.iter().any(|wanted| Some(i64::from(*wanted)) == number);
-        partition["topic"] == topic && (partitions.is_empty() || is_one)
+    let is_meant = |one: &Partition| {
+        one.topic == topic && (partitions.is_empty() || partitions.contains(&one.partition))
     };
-    let state = |partition: &Value| partition["state"].as_str().unwrap_or("unknown").to_owned();
-    let mut meant = answer["partitions"].as_array().into_iter().flatten().filter(is_meant);
-    let missing = meant.find(|partition| !is_done(&state(partition)))?;
-    Some(format!("{topic}:{} is {}", missing["partition"], state(missing)))
+    let missing = found.iter().find(|one| is_meant(one) && !is_done(&one.state))?;
+    Some(format!("{topic}:{} is {}", missing.partition, missing.state))
 }
 
 #[cfg(test)]
@@ -92,6 +93,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::command::daemon::answers::parse;
 
     #[test]
     fn a_state_says_whether_it_is_done() {
@@ -106,7 +108,9 @@ mod tests {
             (Effect::Deleted, None, true),
             (Effect::Deleted, Some("running"), false),
         ] {
-            let status = state.map(|state| json!({ "state": state, "last_error": "why" }));
+            let status =
+                state.map(|state| json!({ "id": "a--b", "source": "a", "target": "b", "state": state }));
+            let status = status.map(|status| parse(&status).expect("a flow"));
             let missing = effect.missing("a--b", status.as_ref());
             assert_eq!(missing.is_none(), is_done, "{effect:?} {state:?}: {missing:?}");
         }
@@ -114,11 +118,13 @@ mod tests {
 
     #[test]
     fn all_partitions_that_are_meant_must_be_done() {
-        let partition = |number, state| json!({ "topic": "orders", "partition": number, "state": state });
-        let answer = json!({ "partitions": [partition(0, "paused"), partition(3, "running")] });
+        let partition =
+            |number, state| json!({ "topic": "orders", "partition": number, "state": state, "detail": "" });
+        let found =
+            [partition(0, "paused"), partition(3, "running")].map(|one| parse(&one).expect("a partition"));
         let is_paused = |state: &str| state == "paused";
-        assert_eq!(missing_partition(&answer, "orders", &[0], is_paused), None);
-        let missing = missing_partition(&answer, "orders", &[], is_paused);
+        assert_eq!(missing_partition(&found, "orders", &[0], is_paused), None);
+        let missing = missing_partition(&found, "orders", &[], is_paused);
         assert_eq!(missing.as_deref(), Some("orders:3 is running"));
     }
 }

@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::command::daemon::DaemonArguments;
+use crate::command::daemon::answers::failover::{Gateway, GatewayInstance};
+use crate::command::daemon::answers::parse;
 use crate::command::kafka::{Columns, Output, print, print_answer, printable};
 use crate::{Failure, output};
 
@@ -12,36 +14,34 @@ const COLUMNS: Columns = Columns {
 };
 
 pub(super) fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Failure> {
-    let gateway = daemon.read(&["v1", "flows", flow, "gateway"])?;
+    let answer = daemon.read(&["v1", "flows", flow, "gateway"])?;
     if output.is_whole() {
-        return print_answer(output, &gateway);
+        return print_answer(output, &answer);
     }
-    let instances = gateway["instances"].as_array().into_iter().flatten();
-    print(output, &COLUMNS, instances.map(|instance| row(output, instance)).collect())?;
-    let [cluster, phase] =
-        ["cluster", "phase"].map(|key| printable(gateway[key].as_str().unwrap_or("unknown")));
+    let Gateway { cluster, phase, instances } = parse(&answer)?;
+    print(output, &COLUMNS, instances.iter().map(|instance| row(output, instance)).collect())?;
+    let (cluster, phase) = (printable(&cluster), printable(&phase));
     output::tell(&format!("The gateway's active cluster is {cluster}, and its phase is {phase}."));
     Ok(())
 }
 
 /// What a silent instance last said may be outdated, so it counts as unknown.
-fn row(output: Output, instance: &Value) -> Vec<Value> {
-    let is_present = instance["is_silent"] == false;
-    let current = |key: &str| match &instance[key] {
-        value if is_present && !value.is_null() => match value.as_object() {
-            Some(clients) if output != Output::Jsonl => clients
-                .iter()
-                .map(|(id, connections)| format!("{id} ({connections})"))
-                .collect::<Vec<_>>()
-                .join(", ")
-                .into(),
-            _ => value.clone(),
-        },
-        _ if matches!(output, Output::Table | Output::Wide) => json!("unknown"),
+fn row(output: Output, instance: &GatewayInstance) -> Vec<Value> {
+    let GatewayInstance { name, address, seen_at_ms, is_silent, cluster, reaches, connections, clients } =
+        instance;
+    let clients = match output {
+        Output::Jsonl => json!(clients),
+        _ => json!(Vec::from_iter(clients.iter().map(|(id, count)| format!("{id} ({count})"))).join(", ")),
+    };
+    let current = |value: Value| match output {
+        _ if !is_silent && !value.is_null() => value,
+        Output::Table | Output::Wide => json!("unknown"),
         _ => Value::Null,
     };
-    let state = json!(if is_present { "up" } else { "silent" });
     let known =
-        [instance["name"].clone(), instance["address"].clone(), state, instance["seen_at_ms"].clone()];
-    known.into_iter().chain(["cluster", "reaches", "connections", "clients"].map(current)).collect()
+        [json!(name), json!(address), json!(if *is_silent { "silent" } else { "up" }), json!(seen_at_ms)];
+    known
+        .into_iter()
+        .chain([json!(cluster), json!(reaches), json!(connections), clients].map(current))
+        .collect()
 }

@@ -6,7 +6,9 @@ use serde_json::{Map, Value, json};
 use super::changed::Changed;
 use super::effect::Effect;
 use crate::Failure;
-use crate::command::daemon::{DaemonArguments, Request, show_values};
+use crate::command::daemon::answers::configuration::Settings;
+use crate::command::daemon::answers::parse;
+use crate::command::daemon::{DaemonArguments, Request, retain_rows, show_values};
 use crate::command::kafka::Output;
 
 /// The keys of a flow that limit it.
@@ -59,9 +61,12 @@ pub(super) fn run(
 
 fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Failure> {
     let mut answer = daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?;
-    if let Some(values) = answer.body["values"].as_array_mut() {
-        values.retain(|value| KEYS.iter().any(|key| value["key"] == *key));
-    }
+    let Settings { values } = parse(&answer.body)?;
+    retain_rows(
+        &mut answer.body,
+        "values",
+        values.iter().map(|setting| KEYS.contains(&setting.key.as_str())),
+    );
     show_values(output, answer, false, "")
 }
 

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::operation::{
     OperationArguments, TOPIC_COLUMNS, follow, show_plan, summary, tell_result, tell_step, tell_warnings,
 };
+use crate::command::daemon::answers::failover::{Operation, Plan, Report};
+use crate::command::daemon::answers::flows::{Flow, Flows};
+use crate::command::daemon::answers::{WithJson, parse};
 use crate::command::daemon::{DaemonArguments, Request, flow, rows_of};
 use crate::command::kafka::{Output, print_answer};
 use crate::{Cause, Failure, output};
@@ -46,7 +49,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<(), Failure> {
     let Arguments { to, how, daemon, output, .. } = arguments;
     let flow = match &arguments.flow {
         Some(flow) => flow.clone(),
-        None => only_flow(&daemon.read(&["v1", "flows"])?, to)?,
+        None => only_flow(&daemon.read_as::<Flows>(&["v1", "flows"])?.flows, to)?,
     };
     let mut body = how.options(arguments.unsent.as_deref());
     (body["to"], body["accept_loss"]) = (json!(to), json!(arguments.accept_loss));
@@ -61,27 +64,26 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<(), Failure> {
         return show_plan(*output, &post(true)?);
     }
     how.change.confirmed(how.yes, &format!("move clients to {to}"), &|| {
-        let plan = post(true)?;
-        if let Some(refused) = plan["refused"].as_str() {
-            return Err(Failure::known(Cause::Conflict, refused.to_owned()));
+        let answer = post(true)?;
+        let plan: Plan = parse(&answer)?;
+        if let Some(refused) = plan.refused {
+            return Err(Failure::known(Cause::Conflict, refused));
         }
         tell_warnings(&plan);
-        Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
+        Ok((&TOPIC_COLUMNS, rows_of(&answer, "topics", &TOPIC_COLUMNS)))
     })?;
-    let mut operation = post(false)?;
-    let flow = text(&operation, "flow").to_owned();
+    let mut operation: WithJson<Operation> = parse(&post(false)?)?;
+    let flow = operation.flow.clone();
     if !how.no_wait {
-        let topics =
-            Vec::from_iter(operation["topics"].as_array().into_iter().flatten().filter_map(Value::as_str));
-        if !topics.is_empty() {
-            output::tell(&format!("This move covers only these topics: {}.", topics.join(", ")));
+        if !operation.topics.is_empty() {
+            output::tell(&format!("This move covers only these topics: {}.", operation.topics.join(", ")));
         }
         let mut instructions = Instructions::default();
         operation = follow(daemon, &flow, operation, |step| {
-            if *output == Output::Wide || step["is_incomplete"] == true {
+            if *output == Output::Wide || step.is_incomplete {
                 tell_step(step);
             }
-            instructions.after(step, to).iter().for_each(|line| output::tell(line));
+            instructions.after(&step.step, to).iter().for_each(|line| output::tell(line));
         })?;
     }
     show_end(arguments, &flow, &operation)
@@ -90,40 +92,35 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<(), Failure> {
 fn show_end(
     Arguments { daemon, output, .. }: &Arguments,
     flow: &str,
-    operation: &Value,
+    operation: &WithJson<Operation>,
 ) -> Result<(), Failure> {
     let show = |answer| if output.is_whole() { print_answer(*output, answer) } else { Ok(()) };
-    if operation["ended_at_ms"].is_null() {
+    if operation.ended_at_ms.is_none() {
         output::tell(&format!(
             "The {}; `strait status {flow} operation` shows its progress.",
             summary(operation)
         ));
-        return show(operation);
+        return show(&operation.json);
     }
-    let report = daemon.read(&["v1", "flows", flow, "reports", text(operation, "id")])?;
-    show(&report)?;
-    match operation["aborted_because"].as_str() {
+    let report: WithJson<Report> = daemon.read_as(&["v1", "flows", flow, "reports", &operation.id])?;
+    show(&report.json)?;
+    match &operation.aborted_because {
         Some(because) => Err(Failure::known(Cause::Conflict, format!("the move was aborted: {because}"))),
         None => tell_result(flow, &report),
     }
 }
 
-fn text<'a>(value: &'a Value, key: &str) -> &'a str {
-    value[key].as_str().unwrap_or_default()
-}
-
 /// A flow between the destination and the one cluster that it is connected with.
-fn only_flow(answer: &Value, to: &str) -> Result<String, Failure> {
-    let flows = answer["flows"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let by_peer = flows.iter().rev().filter_map(|flow| match (text(flow, "source"), text(flow, "target")) {
-        (end, peer) | (peer, end) if end == to => Some((peer, text(flow, "id"))),
+fn only_flow(flows: &[Flow], to: &str) -> Result<String, Failure> {
+    let by_peer = flows.iter().rev().filter_map(|flow| match (flow.source.as_str(), flow.target.as_str()) {
+        (end, peer) | (peer, end) if end == to => Some((peer, flow.id.as_str())),
         _ => None,
     });
     let allowed = match Vec::from_iter(BTreeMap::from_iter(by_peer).into_values()).as_slice() {
         [only] => return Ok((*only).to_owned()),
         [] => format!(
             "a cluster of one of the flows ({})",
-            Vec::from_iter(flows.iter().map(|flow| text(flow, "id"))).join(", ")
+            Vec::from_iter(flows.iter().map(|flow| flow.id.as_str())).join(", ")
         ),
         several => format!("the name of a flow too, because {to} has several: {}", several.join(", ")),
     };
@@ -139,10 +136,10 @@ struct Instructions {
 }
 
 impl Instructions {
-    fn after(&mut self, step: &Value, to: &str) -> Vec<String> {
+    fn after(&mut self, step: &str, to: &str) -> Vec<String> {
         let mut lines = Vec::new();
         let others = if self.has_gateway { " that do not use the gateway" } else { "" };
-        match text(step, "step") {
+        match step {
             "hold_gateways" => {
                 self.has_gateway = true;
                 return lines;
@@ -172,7 +169,7 @@ mod tests {
             [["commit_groups", "pause_flow", "open_target"], ["open_source", "sync_groups_back", "run_flow"]]
         {
             let mut instructions = Instructions::default();
-            let lines = steps.map(|step| instructions.after(&json!({ "step": step }), "west")).concat();
+            let lines = steps.map(|step| instructions.after(step, "west")).concat();
             assert_eq!(lines, ["Move producers to west now.", "Move consumers to west now."]);
         }
     }
@@ -181,7 +178,7 @@ mod tests {
     fn nobody_is_told_to_move_the_clients_of_a_gateway() {
         let mut instructions = Instructions::default();
         let steps = ["hold_gateways", "commit_groups", "carry_clients", "open_target", "switch_gateways"];
-        let lines = steps.map(|step| instructions.after(&json!({ "step": step }), "west")).concat();
+        let lines = steps.map(|step| instructions.after(step, "west")).concat();
         let expected = [
             "Move producers that do not use the gateway to west now.",
             "Move consumers that do not use the gateway to west now.",
@@ -193,8 +190,9 @@ mod tests {
     #[test]
     fn the_flow_can_be_left_out_only_if_the_destination_has_one_peer() {
         let flows = [("east", "north"), ("east", "west"), ("west", "east")]
-            .map(|(source, target)| json!({ "id": format!("{source}--{target}"), "source": source, "target": target }));
-        let found = |to| only_flow(&json!({ "flows": flows }), to).ok();
+            .map(|(source, target)| json!({ "id": format!("{source}--{target}"), "source": source, "target": target, "state": "running" }))
+            .map(|flow| parse(&flow).expect("a flow"));
+        let found = |to| only_flow(&flows, to).ok();
         assert_eq!(
             [found("west"), found("east"), found("south")],
             [Some("east--west".to_owned()), None, None]

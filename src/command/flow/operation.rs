@@ -7,6 +7,8 @@ use clap::Subcommand;
 use serde_json::{Value, json};
 
 use super::choice::FlowChoice;
+use crate::command::daemon::answers::failover::{ActiveSide, Drill, Operation, Plan, Report, Started, Step};
+use crate::command::daemon::answers::{WithJson, parse};
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WatchArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Cause, Failure, output};
@@ -181,9 +183,10 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> R
             moved.begun.run(daemon, output, "failback", &moved.topics, unsent.as_deref())
         }
         Action::Operation { flow, watch } => watch.run(&|| {
-            let answer = daemon.read(&["v1", "flows", flow.last_moved(daemon)?, "operation"])?;
-            output::tell(&summary(&answer));
-            show(output, &answer, "steps", &STEP_COLUMNS)
+            let operation: WithJson<Operation> =
+                daemon.read_as(&["v1", "flows", flow.last_moved(daemon)?, "operation"])?;
+            output::tell(&summary(&operation));
+            show_steps(output, &operation)
         }),
         Action::Approve(told) => told.run(daemon, output, "approve"),
         Action::Abort(told) => told.run(daemon, output, "abort"),
@@ -201,14 +204,14 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> R
                 ["v1", "flows", flow, "active"],
                 topic.iter().map(|topic| ("topic", topic.as_str())).collect(),
             );
-            let answer = daemon.call(&Request { query, ..Request::get(&path) })?.body;
-            tell_list("the clients of these topics have moved to the other cluster", &answer["moved_topics"]);
-            if !answer["split_brain_at_ms"].is_null() {
+            let active: WithJson<ActiveSide> = daemon.call_as(&Request { query, ..Request::get(&path) })?;
+            tell_list("the clients of these topics have moved to the other cluster", &active.moved_topics);
+            if active.split_brain_at_ms.is_some() {
                 output::tell(
                     "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
                 );
             }
-            print_row(output, &answer, &["side", "groups_side", "cluster", "bootstrap"])
+            print_row(output, &active.json, &["side", "groups_side", "cluster", "bootstrap"])
         }
     }
 }
@@ -230,18 +233,20 @@ fn print_row(output: Output, answer: &Value, columns: &'static [&'static str]) -
     print(output, &Columns::few(columns), vec![row])
 }
 
+fn show_steps(output: Output, operation: &WithJson<Operation>) -> Result<(), Failure> {
+    show(output, &operation.json, "steps", &STEP_COLUMNS)
+}
+
 /// One line about an operation.
-pub(super) fn summary(operation: &Value) -> String {
-    let text = |key: &str| operation[key].as_str().unwrap_or_default();
-    let waits = match text("waits_for") {
-        "" => String::new(),
-        // The reason for an abort already says what it had waited for.
-        _ if text("state") == "aborted" => String::new(),
-        waits => format!(", waits: {waits}"),
+pub(super) fn summary(Operation { kind, flow, state, waits_for, aborted_because, .. }: &Operation) -> String {
+    // The reason for an abort already says what it had waited for.
+    let waits = if waits_for.is_empty() || state == "aborted" {
+        String::new()
+    } else {
+        format!(", waits: {waits_for}")
     };
-    let because =
-        operation["aborted_because"].as_str().map_or_else(String::new, |because| format!(": {because}"));
-    format!("{} of {} is {}{because}{waits}", text("kind"), text("flow"), text("state"))
+    let because = aborted_because.as_ref().map_or_else(String::new, |because| format!(": {because}"));
+    format!("{kind} of {flow} is {state}{because}{waits}")
 }
 
 impl Told {
@@ -255,14 +260,14 @@ impl Told {
     fn run(&self, daemon: &DaemonArguments, output: Output, verb: &str) -> Result<(), Failure> {
         let path = ["v1", "flows", self.flow.last_moved(daemon)?, "operation", verb];
         let request = Request { method: "POST", ..Request::get(&path) };
-        let answer = self.change.begin(daemon, request, false)?;
-        output::tell(&summary(&answer));
-        if verb == "abort" && answer["state"] == "running" {
+        let operation: WithJson<Operation> = parse(&self.change.begin(daemon, request, false)?)?;
+        output::tell(&summary(&operation));
+        if verb == "abort" && operation.state == "running" {
             output::tell(
                 "an abort takes the steps back in the background; `strait failover report` has its result when it has ended",
             );
         }
-        show(output, &answer, "steps", &STEP_COLUMNS)
+        show_steps(output, &operation)
     }
 }
 
@@ -291,18 +296,16 @@ impl Begun {
         // Somebody at a terminal has just watched the steps.
         let has_seen_steps = !self.how.no_wait && output == Output::Table && io::stdout().is_terminal();
         if !has_seen_steps {
-            show(output, &operation, "steps", &STEP_COLUMNS)?;
+            show_steps(output, &operation)?;
         }
         tell_state(&operation)?;
-        match (operation["state"].as_str(), operation["id"].as_str()) {
-            (Some("done"), Some(id)) => {
-                if topics.is_empty() && verb != "reverse" {
-                    tell_active_cluster(daemon, flow);
-                }
-                tell_result(flow, &daemon.read(&["v1", "flows", flow, "reports", id])?)
-            }
-            _ => Ok(()),
+        if operation.state != "done" {
+            return Ok(());
         }
+        if topics.is_empty() && verb != "reverse" {
+            tell_active_cluster(daemon, flow);
+        }
+        tell_result(flow, &daemon.read_as(&["v1", "flows", flow, "reports", &operation.id])?)
     }
 
     /// Asks whether to do `what`, posts to the flow's `route`, and follows the operation. A dry run shows the plan, and gives none.
@@ -313,7 +316,7 @@ impl Begun {
         flow: &str,
         (what, route): (&str, &str),
         body: &Value,
-    ) -> Result<Option<Value>, Failure> {
+    ) -> Result<Option<WithJson<Operation>>, Failure> {
         let path = ["v1", "flows", flow, route];
         let request = || Request { method: "POST", body: Some(body), ..Request::get(&path) };
         if self.how.change.is_dry() {
@@ -321,11 +324,11 @@ impl Begun {
         }
         let planned = || {
             let plan = self.how.change.begin(daemon, request(), true)?;
-            tell_warnings(&plan);
+            tell_warnings(&parse(&plan)?);
             Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
         };
         self.how.change.confirmed(self.how.yes, &format!("{what} flow {flow}"), &planned)?;
-        let operation = self.how.change.begin(daemon, request(), false)?;
+        let operation = parse(&self.how.change.begin(daemon, request(), false)?)?;
         if self.how.no_wait {
             Ok(Some(operation))
         } else {
@@ -370,11 +373,11 @@ impl DrillArguments {
         let body = json!({ "mode": mode, "isolate_ms": isolate_ms, "options": options });
         if !["rehearse", "isolate"].contains(&mode) {
             return match begun.operate(daemon, output, flow, ("move the clients of", "drills"), &body)? {
-                Some(operation) if operation["ended_at_ms"].is_null() => {
-                    show(output, &operation, "steps", &STEP_COLUMNS)?;
+                Some(operation) if operation.ended_at_ms.is_none() => {
+                    show_steps(output, &operation)?;
                     tell_state(&operation)
                 }
-                Some(operation) => show_drill(daemon, output, flow, &operation),
+                Some(operation) => show_drill(daemon, output, flow, &operation.json),
                 None => Ok(()),
             };
         }
@@ -393,18 +396,13 @@ impl DrillArguments {
 
 /// Shows the report of a drill that has ended, and fails if it did. The answer to a dry run has no id.
 fn show_drill(daemon: &DaemonArguments, output: Output, flow: &str, answer: &Value) -> Result<(), Failure> {
-    let Some(id) = answer["id"].as_str() else {
+    let Started { id: Some(id), .. } = parse(answer)? else {
         output::tell("the drill would begin; it moves no client");
         return Ok(());
     };
-    let path = ["v1", "flows", flow, "drills", id];
+    let path = ["v1", "flows", flow, "drills", &id];
     show_report(daemon, output, &path)?;
-    match daemon.read(&path)?["steps"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .any(|step| step["has_passed"] == false)
-    {
+    match daemon.read_as::<Drill>(&path)?.steps.iter().any(|step| !step.has_passed) {
         true => Err(Failure::known(Cause::NotReady, "the failover drill has failed".to_owned())),
         false => Ok(()),
     }
@@ -412,31 +410,28 @@ fn show_drill(daemon: &DaemonArguments, output: Output, flow: &str, answer: &Val
 
 /// Says where clients have to go. The operation has succeeded even if that cannot be read.
 fn tell_active_cluster(daemon: &DaemonArguments, flow: &str) {
-    let active = daemon.read(&["v1", "flows", flow, "active"]).unwrap_or_default();
-    if let Some(cluster) = active["cluster"].as_str() {
+    if let Ok(ActiveSide { cluster: Some(cluster), .. }) = daemon.read_as(&["v1", "flows", flow, "active"]) {
         output::tell(&format!("Clients must now use {cluster}."));
     }
 }
 
 /// Fails if the operation was aborted.
-fn tell_state(operation: &Value) -> Result<(), Failure> {
+fn tell_state(operation: &Operation) -> Result<(), Failure> {
     output::tell(&summary(operation));
-    let kind = operation["kind"].as_str().unwrap_or_default();
-    match operation["state"].as_str() {
-        Some("aborted") => Err(Failure::known(Cause::Conflict, format!("{kind} was aborted"))),
+    match operation.state.as_str() {
+        "aborted" => Err(Failure::known(Cause::Conflict, format!("{} was aborted", operation.kind))),
         _ => Ok(()),
     }
 }
 
 /// Says how an operation has ended, and fails unless it has passed.
-pub(super) fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
-    // A daemon of version 0.2.0 does not judge its reports.
-    let Some(result) = report["result"].as_str() else { return Ok(()) };
+pub(super) fn tell_result(flow: &str, report: &Report) -> Result<(), Failure> {
+    let Some(result) = &report.result else { return Ok(()) };
     if result == "passed" {
         output::tell("result: passed");
         return Ok(());
     }
-    for gap in report["findings"]["gaps"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+    for gap in &report.findings.gaps {
         output::tell(&format!("not done or not confirmed: {gap}"));
     }
     Err(Failure::known(
@@ -447,23 +442,22 @@ pub(super) fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
     ))
 }
 
-fn tell_list(what: &str, names: &Value) {
-    let names: Vec<&str> = names.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+fn tell_list(what: &str, names: &[String]) {
     if !names.is_empty() {
         output::tell(&format!("{what}: {}", names.join(", ")));
     }
 }
 
 /// Says what somebody has to know before confirming an operation.
-pub(super) fn tell_warnings(plan: &Value) {
-    for warning in plan["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+pub(super) fn tell_warnings(plan: &Plan) {
+    for warning in &plan.warnings {
         output::tell(&format!("warning: {warning}"));
     }
     tell_list(
         "warning: these groups also read topics that do not move, so they would have to run on both clusters",
-        &plan["split_groups"],
+        &plan.split_groups,
     );
-    output::tell(match plan["way_back"].as_str() {
+    output::tell(match plan.way_back.as_deref() {
         Some("two_way") => {
             "the clusters replicate in both directions: producers use the SOURCE name on both \
              clusters, and consumers read both names at the cluster to which they move:"
@@ -475,20 +469,19 @@ pub(super) fn tell_warnings(plan: &Value) {
     });
 }
 
-pub(super) fn tell_step(step: &Value) {
-    let text = |key: &str| step[key].as_str().unwrap_or_default();
-    let given_up = if step["is_incomplete"] == true { " (given up)" } else { "" };
-    output::tell(&format!("{}{given_up}: {}", text("step"), text("found")));
+pub(super) fn tell_step(step: &Step) {
+    let given_up = if step.is_incomplete { " (given up)" } else { "" };
+    output::tell(&format!("{}{given_up}: {}", step.step, step.found));
 }
 
 /// Passes each step on as it ends, and gives the operation once it has ended or waits for an approval.
 pub(super) fn follow(
     daemon: &DaemonArguments,
     flow: &str,
-    begun: Value,
-    mut on_step: impl FnMut(&Value),
-) -> Result<Value, Failure> {
-    let id = begun["id"].clone();
+    begun: WithJson<Operation>,
+    mut on_step: impl FnMut(&Step),
+) -> Result<WithJson<Operation>, Failure> {
+    let id = begun.id.clone();
     let (mut told, mut waits, mut operation) = (0, String::new(), begun);
     let (mut quiet_until, mut silent_since) = (Instant::now() + WAITS_INTERVAL, None::<Instant>);
     let advice = format!(
@@ -496,36 +489,30 @@ pub(super) fn follow(
          and `strait status active` shows which cluster clients should use"
     );
     loop {
-        let steps = operation["steps"].as_array().cloned().unwrap_or_default();
-        for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
+        for step in operation.steps.iter().skip(told).take_while(|step| step.ended_at_ms.is_some()) {
             on_step(step);
             told += 1;
         }
-        let now = operation["waits_for"].as_str().unwrap_or_default();
+        let now = operation.waits_for.as_str();
         if now != waits && !now.is_empty() && silent_since.is_none() && Instant::now() >= quiet_until {
             output::tell(&format!("waits: {now}"));
             (waits, quiet_until) = (now.to_owned(), Instant::now() + WAITS_INTERVAL);
         }
-        if !matches!(operation["state"].as_str(), Some("running" | "aborting")) {
+        if !matches!(operation.state.as_str(), "running" | "aborting") {
             return Ok(operation);
         }
         std::thread::sleep(POLL_INTERVAL);
-        let answer = daemon.read(&["v1", "flows", flow, "operation"]);
+        let answer = daemon.read_as::<WithJson<Operation>>(&["v1", "flows", flow, "operation"]);
         silent_since = silent_since.filter(|_| answer.is_err());
         operation = match answer {
-            Ok(newest) if newest["id"] == id => newest,
+            Ok(newest) if newest.id == id => newest,
             // A failover waits for its approval, while this one continues.
-            Ok(newest) if newest["state"] == "awaiting_approval" => return Ok(operation),
+            Ok(newest) if newest.state == "awaiting_approval" => return Ok(operation),
             Ok(newest) => {
-                let path = ["v1", "flows", flow, "reports", id.as_str().unwrap_or_default()];
-                let superseded = || {
-                    Failure::known(
-                        Cause::Conflict,
-                        format!("superseded by {}", newest["id"].as_str().unwrap_or_default()),
-                    )
-                };
-                let ended = daemon.read(&path).map_err(|_| superseded())?["operation"].take();
-                if ended["state"] != "done" {
+                let superseded = |_| Failure::known(Cause::Conflict, format!("superseded by {}", newest.id));
+                let Report { operation: ended, .. } =
+                    daemon.read_as(&["v1", "flows", flow, "reports", &id]).map_err(superseded)?;
+                if ended.state != "done" {
                     return Ok(ended);
                 }
                 // An automatic reverse has begun since the last poll, and the last steps are yet to be shown.
@@ -547,18 +534,18 @@ pub(super) fn follow(
     }
 }
 
-pub(super) fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
+pub(super) fn show_plan(output: Output, answer: &Value) -> Result<(), Failure> {
     if output.is_whole() {
-        return print_answer(output, plan);
+        return print_answer(output, answer);
     }
-    if let Some(refused) = plan["refused"].as_str() {
+    let plan: Plan = parse(answer)?;
+    if let Some(refused) = &plan.refused {
         output::tell(&format!("the operation would be refused: {refused}"));
     }
-    let steps: Vec<&str> = plan["steps"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    output::tell(&format!("steps: {}", steps.join(", ")));
-    if let Some(last) = plan["can_abort_before"].as_str() {
+    output::tell(&format!("steps: {}", plan.steps.join(", ")));
+    if let Some(last) = &plan.can_abort_before {
         output::tell(&format!("can be aborted until the step {last} begins"));
     }
-    tell_warnings(plan);
-    print(output, &TOPIC_COLUMNS, rows_of(plan, "topics", &TOPIC_COLUMNS))
+    tell_warnings(&plan);
+    print(output, &TOPIC_COLUMNS, rows_of(answer, "topics", &TOPIC_COLUMNS))
 }

@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+use crate::command::daemon::answers::failover::{Check, Readiness};
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Cause, Failure, output};
@@ -34,17 +36,14 @@ fn show_once(daemon: &DaemonArguments, output: Output, arguments: &Arguments) ->
         })?,
         false => daemon.call(&Request::get(&["v1", "flows", flow, "readiness"]))?,
     };
-    let readiness = answer.body;
+    let readiness: Readiness = parse(&answer.body)?;
     if output.is_whole() {
-        print_answer(output, &readiness)?;
+        print_answer(output, &answer.body)?;
     } else {
-        print(output, &COLUMNS, rows(output, &readiness))?;
+        print(output, &COLUMNS, readiness.checks.iter().map(|check| row(output, check)).collect())?;
         output::tell(&costs(&readiness));
     }
-    let failed: Vec<&str> = checks(&readiness)
-        .filter(|check| check["level"] == "failure")
-        .filter_map(|check| check["check"].as_str())
-        .collect();
+    let failed = Vec::from_iter(readiness.failures().map(|check| check.check.as_str()));
     match failed.is_empty() {
         true => Ok(()),
         false => {
@@ -54,50 +53,36 @@ fn show_once(daemon: &DaemonArguments, output: Output, arguments: &Arguments) ->
     }
 }
 
-fn checks(readiness: &Value) -> impl Iterator<Item = &Value> {
-    readiness["checks"].as_array().into_iter().flatten()
-}
-
 /// For people the fix stands behind what was found.
-fn rows(output: Output, readiness: &Value) -> Vec<Vec<Value>> {
-    let rows = checks(readiness).map(|check| {
-        let fix = check["fix"].as_str().unwrap_or_default();
-        let found = match check["found"].as_str() {
-            Some(found) if output == Output::Table && !fix.is_empty() => {
-                json!(format!("{found}. Fix: {fix}"))
-            }
-            _ => check["found"].clone(),
-        };
-        vec![check["check"].clone(), check["level"].clone(), found, check["fix"].clone()]
-    });
-    rows.collect()
+fn row(output: Output, Check { check, level, found, fix }: &Check) -> Vec<Value> {
+    let found =
+        if output == Output::Table && !fix.is_empty() { &format!("{found}. Fix: {fix}") } else { found };
+    vec![json!(check), json!(level), json!(found), json!(fix)]
 }
 
 /// What a failover now would cost, in one line.
-fn costs(readiness: &Value) -> String {
-    let loss = &readiness["loss"];
-    let known = |value: &Value, unit: &str| value.as_f64().map(|value| format!("{} {unit}", rounded(value)));
-    let lost: Vec<String> =
-        [known(&loss["records"], "records"), known(&loss["bytes"], "bytes"), known(&loss["seconds"], "s")]
-            .into_iter()
-            .flatten()
-            .collect();
+fn costs(Readiness { loss, replay, drain_seconds, .. }: &Readiness) -> String {
+    let lost = [
+        loss.records.map(|records| format!("{records} records")),
+        loss.bytes.map(|bytes| format!("{bytes} bytes")),
+        loss.seconds.map(seconds),
+    ];
+    let lost = Vec::from_iter(lost.into_iter().flatten());
     let lost = if lost.is_empty() { "not known".to_owned() } else { lost.join(", ") };
-    let groups = readiness["replay"].as_array().into_iter().flatten();
-    let replayed: i64 = groups.clone().filter_map(|group| group["records"].as_i64()).sum();
-    let unknown = match groups.filter(|group| group["records"].is_null()).count() {
+    let replayed: i64 = replay.iter().filter_map(|group| group.records).sum();
+    let unknown = match replay.iter().filter(|group| group.records.is_none()).count() {
         0 => String::new(),
         1 => ", and an unknown number in 1 group".to_owned(),
         count => format!(", and an unknown number in {count} groups"),
     };
-    let drain = known(&readiness["drain_seconds"], "s").unwrap_or_else(|| "not known".to_owned());
+    let drain = drain_seconds.map_or_else(|| "not known".to_owned(), seconds);
     format!(
         "a failover now loses: {lost}; groups would read again: {replayed} records{unknown}; time until all records are copied: {drain}"
     )
 }
 
-fn rounded(value: f64) -> String {
-    if value.fract() == 0.0 { format!("{value:.0}") } else { format!("{value:.1}") }
+fn seconds(value: f64) -> String {
+    if value.fract() == 0.0 { format!("{value:.0} s") } else { format!("{value:.1} s") }
 }
 
 #[cfg(test)]
@@ -106,13 +91,16 @@ mod tests {
 
     #[test]
     fn costs_are_one_line() {
-        let readiness = json!({
-            "loss": { "records": 12, "bytes": null, "seconds": 0.42 },
-            "replay": [{ "records": 5 }, { "records": null }, { "records": 7 }],
-            "drain_seconds": null,
-        });
+        let group = |records: Option<i64>| json!({ "group": "g", "records": records, "reason": "" });
+        let mut readiness: Readiness = parse(&json!({
+            "flow": "a--b", "is_ready": true, "evaluated_at_ms": 0, "checks": [],
+            "loss": { "records": 12, "bytes": null, "seconds": 0.42, "partitions": [] },
+            "replay": [group(Some(5)), group(None), group(Some(7))],
+        }))
+        .expect("a readiness");
         let expected = "a failover now loses: 12 records, 0.4 s; groups would read again: 12 records, and an unknown number in 1 group; time until all records are copied: not known";
         assert_eq!(costs(&readiness), expected);
-        assert!(costs(&json!({})).starts_with("a failover now loses: not known"));
+        (readiness.loss.records, readiness.loss.seconds) = (None, None);
+        assert!(costs(&readiness).starts_with("a failover now loses: not known"));
     }
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::command::daemon::answers::flows::TopicList;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, rows_of, show};
 use crate::command::kafka::{Columns, Output};
 use crate::{Failure, output};
@@ -47,10 +48,9 @@ impl Deletion<'_> {
 
     fn orphans(&self) -> Result<Vec<String>, Failure> {
         let path = ["v1", "flows", self.flow, "topics"];
-        let answer =
-            self.daemon.call(&Request { query: vec![("state", "orphaned")], ..Request::get(&path) })?.body;
-        let orphans = answer["not_copied"].as_array().into_iter().flatten();
-        Ok(orphans.filter_map(|orphan| orphan["topic"].as_str().map(str::to_owned)).collect())
+        let list: TopicList =
+            self.daemon.call_as(&Request { query: vec![("state", "orphaned")], ..Request::get(&path) })?;
+        Ok(list.not_copied.into_iter().map(|orphan| orphan.topic).collect())
     }
 
     /// Plans for all topics first, so that a misspelled name stops the command before it deletes anything.

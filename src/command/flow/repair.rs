@@ -8,6 +8,8 @@ use super::choice::FlowChoice;
 use super::chosen_topic::{ChosenTopic, Partitions, Topic};
 use super::effect::{missing_partition, read_partitions, wait_topic};
 use super::remote_topics::Deletion;
+use crate::command::daemon::answers::configuration::ChangedPartitions;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, WaitArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, time_text};
 use crate::{Cause, Failure, output};
@@ -150,8 +152,8 @@ impl Action {
 impl ChosenTopic<'_> {
     /// Only a refused record can be skipped without its offset: any other one could still be copied.
     fn check_refused(&self, daemon: &DaemonArguments, partition: i32) -> Result<(), Failure> {
-        let answer = read_partitions(daemon, &self.flow, &self.topic)?;
-        match missing_partition(&answer, &self.topic, &[partition], |state| state == "refused") {
+        let found = read_partitions(daemon, &self.flow, &self.topic)?;
+        match missing_partition(&found, &self.topic, &[partition], |state| state == "refused") {
             Some(missing) => {
                 let message = format!("{missing}, not refused: name the record to skip with --first-offset");
                 Err(Failure::known(Cause::NotReady, message))
@@ -174,8 +176,7 @@ impl ChosenTopic<'_> {
         };
         self.change.confirmed(yes, question, &planned)?;
         let answer = self.call(daemon, verb, body, false)?;
-        if answer["partitions"].as_array().into_iter().flatten().any(|one| one["skipped"].as_i64() > Some(0))
-        {
+        if parse::<ChangedPartitions>(&answer)?.partitions.iter().any(|one| one.skipped > 0) {
             output::tell(&format!(
                 "A running partition may copy some of these records first; `strait status {} losses` lists those that it has skipped.",
                 self.flow

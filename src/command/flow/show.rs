@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use super::filter::{PartitionFilter, STOPPED_AT_LOSS};
 use super::topics;
-use crate::command::daemon::{
-    DaemonArguments, Request, WatchArguments, failover_note, flow, show, shown_state,
-};
+use crate::command::daemon::answers::flows::{Flows, ListNotes, Partition, PartitionList, SyncStatus};
+use crate::command::daemon::answers::parse;
+use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
 use crate::command::kafka::{Columns, Output, printable};
 use crate::{Cause, Failure};
 
@@ -213,59 +213,58 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
             (answer, "heartbeats", &HEARTBEAT_COLUMNS)
         }
     };
-    if let Some(reason) = answer["sync"]["reason"].as_str().filter(|reason| !reason.is_empty()) {
-        crate::output::tell(&format!("{}: {reason}", answer["sync"]["state"].as_str().unwrap_or_default()));
+    let ListNotes { sync, error } = parse(&answer)?;
+    if let Some(SyncStatus { state: Some(state), reason: Some(reason) }) = sync
+        && !reason.is_empty()
+    {
+        crate::output::tell(&format!("{state}: {reason}"));
     }
-    if let Some(error) = answer["error"].as_str() {
+    if let Some(error) = error {
         // An empty list would say that there are no groups, which is not known.
         if !output.is_whole() && answer[rows].as_array().is_some_and(Vec::is_empty) {
-            return Err(Failure::known(Cause::NotReady, error.to_owned()));
+            return Err(Failure::known(Cause::NotReady, error));
         }
-        crate::output::tell(error);
+        crate::output::tell(&error);
     }
     if let Action::Losses(of) = action
-        && !topics::are_all_running(&read(of, "topics")?)
-        && tell_pending_losses(&read(of, "partitions")?)
+        && !topics::are_all_running(&parse(&read(of, "topics")?)?)
+        && tell_pending_losses(&parse(&read(of, "partitions")?)?)
         && matches!(output, Output::Table | Output::Wide)
         && answer[rows].as_array().is_some_and(Vec::is_empty)
     {
         return Ok(());
     }
     let answer = if matches!(action, Action::List { .. }) && output == Output::Table {
-        with_next_steps(answer)
+        with_next_steps(answer)?
     } else {
         answer
     };
     show(output, &answer, rows, columns)?;
     if let Action::Describe { of, .. } = action {
-        topics::tell_not_copied(&of.flow, &read(of, "topics")?);
+        topics::tell_not_copied(&of.flow, &parse(&read(of, "topics")?)?);
     }
     Ok(())
 }
 
 /// Shows people which paused flows have failed over, and what to do next. Programs read this in the field `inactive`.
-fn with_next_steps(mut answer: Value) -> Value {
-    for flow in answer["flows"].as_array_mut().into_iter().flatten() {
-        if let Some(note) = failover_note(flow) {
-            crate::output::tell(&note);
+fn with_next_steps(mut answer: Value) -> Result<Value, Failure> {
+    let Flows { flows } = parse(&answer)?;
+    for (index, flow) in flows.iter().enumerate() {
+        if let (Some(inactive), "failed_over") = (&flow.inactive, flow.shown_state()) {
+            crate::output::tell(&format!("{} has failed over; {}", flow.id, inactive.next_step));
         }
-        flow["state"] = shown_state(flow).into();
+        answer["flows"][index]["state"] = flow.shown_state().into();
     }
-    answer
+    Ok(answer)
 }
 
 /// Names the partitions that have stopped at a loss, which is recorded only once somebody accepts it. Returns whether there are any.
-fn tell_pending_losses(answer: &Value) -> bool {
-    let partitions = answer["partitions"].as_array().into_iter().flatten();
-    let stopped: Vec<&Value> =
-        partitions.filter(|one| STOPPED_AT_LOSS.iter().any(|state| one["state"] == *state)).collect();
-    for partition in &stopped {
-        let [topic, state, detail] = ["topic", "state", "detail"]
-            .map(|field| printable(partition[field].as_str().unwrap_or_default()));
-        crate::output::tell(&format!(
-            "pending loss: {topic}:{} has stopped in the state {state}: {detail}",
-            partition["partition"]
-        ));
+fn tell_pending_losses(list: &PartitionList) -> bool {
+    let stopped =
+        Vec::from_iter(list.partitions.iter().filter(|one| STOPPED_AT_LOSS.contains(&one.state.as_str())));
+    for Partition { topic, partition, state, detail, .. } in &stopped {
+        let line = format!("pending loss: {topic}:{partition} has stopped in the state {state}: {detail}");
+        crate::output::tell(&printable(&line));
     }
     !stopped.is_empty()
 }

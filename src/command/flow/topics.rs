@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::command::daemon::answers::flows::{TopicList, TopicNotCopied};
 use crate::output;
 
 /// Topics that are named below a flow's partitions; `strait status topics` has all.
@@ -17,18 +18,14 @@ pub(super) fn merged(mut answer: Value) -> Value {
 }
 
 /// Whether all partitions of the copied topics are running. The list of topics is much shorter than that of the partitions.
-pub(super) fn are_all_running(answer: &Value) -> bool {
-    let is_running = |topic: &Value| topic["running"] == topic["partition_count"];
-    answer["topics"].as_array().is_some_and(|topics| topics.iter().all(is_running))
+pub(super) fn are_all_running(list: &TopicList) -> bool {
+    list.topics.iter().all(|topic| topic.running == topic.partition_count)
 }
 
 /// Names topics that are not copied, but for those that the flow's own patterns leave out.
-pub(super) fn tell_not_copied(flow: &str, answer: &Value) {
-    let not_copied = answer["not_copied"].as_array().into_iter().flatten();
-    let told: Vec<&Value> = not_copied.filter(|topic| topic["state"] != "excluded").collect();
-    for topic in told.iter().take(NAMED_TOPICS) {
-        let text = |key: &str| topic[key].as_str().unwrap_or_default();
-        let (topic, state, reason) = (text("topic"), text("state"), text("reason"));
+pub(super) fn tell_not_copied(flow: &str, list: &TopicList) {
+    let told = Vec::from_iter(list.not_copied.iter().filter(|topic| topic.state != "excluded"));
+    for TopicNotCopied { topic, state, reason } in told.iter().take(NAMED_TOPICS) {
         output::tell(&format!("{topic} is not copied ({state}): {reason}"));
     }
     if told.len() > NAMED_TOPICS {

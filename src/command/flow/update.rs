@@ -8,6 +8,9 @@ use super::limit::{self, LimitArguments, Schedule, rate};
 use super::settings::{body, key, setting, wrong_setting};
 use super::topic_settings;
 use crate::Failure;
+use crate::command::daemon::answers::configuration::Settings;
+use crate::command::daemon::answers::flows::TopicList;
+use crate::command::daemon::answers::parse;
 use crate::command::daemon::{DaemonArguments, Request};
 use crate::command::kafka::Output;
 
@@ -103,14 +106,14 @@ impl Arguments {
         let changes = topic_settings::changes(&self.settings, &self.unset).map_err(wrong_setting)?;
         let flow = self.of.flow.copying(daemon)?;
         let answer = daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?;
-        let mut values = answer.body["values"].as_array().into_iter().flatten();
+        let Settings { values } = parse(&answer.body)?;
         let tables =
-            values.find(|one| one["key"] == "topic_settings").and_then(|one| one["value"].as_array());
+            values.iter().find(|one| one.key == "topic_settings").and_then(|one| one.value.as_array());
         let tables = tables
             .ok_or_else(|| Failure::Failed(anyhow::anyhow!("the replicator does not show topic_settings")))?;
         let tables = topic_settings::with_changes(tables.clone(), topic, changes).map_err(wrong_setting)?;
-        let copied = daemon.call(&Request::get(&["v1", "flows", flow, "topics"]))?.body;
-        if !copied["topics"].as_array().into_iter().flatten().any(|one| one["topic"] == topic) {
+        let copied: TopicList = daemon.call_as(&Request::get(&["v1", "flows", flow, "topics"]))?;
+        if !copied.topics.iter().any(|one| one.topic == topic) {
             crate::output::tell(&format!(
                 "warning: this daemon does not copy a topic named {topic} in {flow} at present"
             ));

@@ -6,6 +6,8 @@ use serde_json::{Map, Value, json};
 
 use super::choice::FlowChoice;
 use super::limit::rate;
+use crate::command::daemon::answers::verification::{PartitionVerification, Verification, VerificationList};
+use crate::command::daemon::answers::{WithJson, parse};
 use crate::command::daemon::{DaemonArguments, Request, show};
 use crate::command::kafka::{Columns, Output, time};
 use crate::progress::Progress;
@@ -136,18 +138,15 @@ pub(super) fn run(
             daemon.call(&request)?.body
         }
     };
+    let Verification { id, .. } = parse(&begun)?;
     if arguments.wait && other.pause.is_none() {
-        let id = begun["id"].as_str().unwrap_or_default();
-        return result(output, &arguments.wait_for(daemon, id)?);
+        return result(output, &arguments.wait_for(daemon, &id)?);
     }
     if !arguments.scope.topic.is_empty() {
-        wait_for_matches(daemon, flow, begun["id"].as_str().unwrap_or_default())?;
+        wait_for_matches(daemon, flow, &id)?;
     }
-    let listed = json!({ "verifications": [begun] });
-    match output.is_whole() {
-        true => show(output, &listed["verifications"][0], "", &VERIFICATION_COLUMNS),
-        false => show(output, &listed, "verifications", &VERIFICATION_COLUMNS),
-    }
+    let shown = if output.is_whole() { begun } else { json!({ "verifications": [begun] }) };
+    show(output, &shown, "verifications", &VERIFICATION_COLUMNS)
 }
 
 /// A verification resolves its topics just after it has begun.
@@ -156,16 +155,15 @@ fn wait_for_matches(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<()
     loop {
         let answer = details(daemon, flow, id)?;
         check_matches(&answer)?;
-        if answer["partitions"] != 0 || answer["state"] != "running" || begun.elapsed() >= MATCHED_WITHIN {
+        if answer.partitions != 0 || answer.state != "running" || begun.elapsed() >= MATCHED_WITHIN {
             return Ok(());
         }
         std::thread::sleep(INTERVAL / 10);
     }
 }
 
-fn check_matches(answer: &Value) -> Result<(), Failure> {
-    let unmatched: Vec<&str> =
-        answer["unmatched_topics"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+fn check_matches(answer: &Verification) -> Result<(), Failure> {
+    let unmatched = &answer.unmatched_topics;
     if unmatched.is_empty() {
         return Ok(());
     }
@@ -176,15 +174,13 @@ fn check_matches(answer: &Value) -> Result<(), Failure> {
 }
 
 /// The mean of the partitions' fractions, because the size of a partition is unknown until its comparison begins.
-fn fraction_done(answer: &Value) -> f64 {
-    let number = |value: &Value| value.as_f64().unwrap_or_default();
-    let partitions = answer["by_partition"].as_array().into_iter().flatten();
-    let begun = partitions.map(|one| {
-        (number(&one["source_records"]), number(&one["end"]["source"]) - number(&one["next"]["source"]))
-    });
-    let partly: f64 =
-        begun.filter(|(_, left)| *left > 0.0).map(|(compared, left)| compared / (compared + left)).sum();
-    (number(&answer["partitions_done"]) + partly) / number(&answer["partitions"])
+fn fraction_done(answer: &Verification) -> f64 {
+    let fraction = |one: &PartitionVerification| {
+        let (compared, left) = (one.source_records as f64, (one.end?.source - one.next?.source) as f64);
+        (left > 0.0).then(|| compared / (compared + left))
+    };
+    let partly: f64 = answer.by_partition.iter().filter_map(fraction).sum();
+    (answer.partitions_done as f64 + partly) / answer.partitions as f64
 }
 
 fn change(daemon: &DaemonArguments, path: &[&str]) -> Result<Value, Failure> {
@@ -196,44 +192,40 @@ fn chosen(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<String, Fail
     if id != NEWEST {
         return Ok(id.to_owned());
     }
-    let answer = daemon.read(&["v1", "flows", flow, "verifications"])?;
-    let newest = answer["verifications"][0]["id"].as_str().map(str::to_owned);
+    let list: VerificationList = daemon.read_as(&["v1", "flows", flow, "verifications"])?;
+    let newest = list.verifications.into_iter().next().map(|newest| newest.id);
     newest.ok_or_else(|| Failure::known(Cause::NotFound, format!("flow {flow} has no verification")))
 }
 
-fn details(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<Value, Failure> {
-    daemon.call(&Request::get(&["v1", "flows", flow, "verifications", id])).map(|answer| answer.body)
+fn details(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<WithJson<Verification>, Failure> {
+    daemon.call_as(&Request::get(&["v1", "flows", flow, "verifications", id]))
 }
 
 /// Shows what was found. It succeeds only if everything that was asked for was compared and found equal.
-fn result(output: Output, answer: &Value) -> Result<(), Failure> {
-    show(output, answer, "differing_records", &DIFFERENCE_COLUMNS)?;
-    let texts = |list: &Value| -> Vec<String> {
-        list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
-    };
-    for partition in answer["by_partition"].as_array().into_iter().flatten() {
-        let name = format!("{}-{}", partition["topic"].as_str().unwrap_or_default(), partition["partition"]);
-        if let Some(reason) = partition["reason"].as_str().filter(|reason| !reason.is_empty()) {
-            output::tell(&format!("{name}: {reason}"));
+fn result(output: Output, answer: &WithJson<Verification>) -> Result<(), Failure> {
+    show(output, &answer.json, "differing_records", &DIFFERENCE_COLUMNS)?;
+    for PartitionVerification { topic, partition, reason, not_compared, .. } in &answer.by_partition {
+        if !reason.is_empty() {
+            output::tell(&format!("{topic}-{partition}: {reason}"));
         }
-        for reason in texts(&partition["not_compared"]) {
-            output::tell(&format!("{name} was not compared completely: {reason}"));
+        for reason in not_compared {
+            output::tell(&format!("{topic}-{partition} was not compared completely: {reason}"));
         }
     }
     let summary = summary(answer);
-    if answer["state"] == "failed" {
-        let error = answer["error"].as_str().unwrap_or_default();
+    if answer.state == "failed" {
+        let error = &answer.error;
         return Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't continue: {error}"))));
     }
     if let Err(unmatched) = check_matches(answer) {
         // Differences matter more to a script than a misspelled name.
-        if answer["differences"] == 0 {
+        if answer.differences == 0 {
             output::tell(&summary);
             return Err(unmatched);
         }
         output::tell(&unmatched.message());
     }
-    if answer["differences"] != 0 || answer["is_complete"] == false {
+    if answer.differences != 0 || answer.is_complete == Some(false) {
         return Err(Failure::known(Cause::NotReady, summary));
     }
     output::tell(&summary);
@@ -241,55 +233,55 @@ fn result(output: Output, answer: &Value) -> Result<(), Failure> {
 }
 
 /// One sentence that says what a verification covered and what it found.
-fn summary(answer: &Value) -> String {
-    let number = |name: &str| answer[name].as_u64().unwrap_or_default();
-    let text = |name: &str| answer[name].as_str().unwrap_or_default();
-    let state = match text("state") {
-        "done" if answer["is_complete"] == false => "incomplete",
+fn summary(answer: &Verification) -> String {
+    let Verification { id, records, differences, partitions, partitions_done, .. } = answer;
+    let state = match answer.state.as_str() {
+        "done" if answer.is_complete == Some(false) => "incomplete",
         state => state,
     };
-    let waiting = match number("offsets_not_yet_copied") {
-        0 => String::new(),
-        count => format!("; the flow had not yet copied the newest {count} offsets"),
+    // A daemon of version 0.2.0 does not say whether it has compared a partition completely.
+    let (compared, how) = match answer.partitions_incomplete {
+        Some(incomplete) => (partitions_done.saturating_sub(incomplete), " completely"),
+        None => (*partitions_done, ""),
     };
-    let partitions = answer["by_partition"].as_array().into_iter().flatten();
-    let lost = match partitions.filter_map(|partition| partition["known_losses"].as_u64()).sum::<u64>() {
+    let waiting = match answer.offsets_not_yet_copied {
+        None | Some(0) => String::new(),
+        Some(count) => format!("; the flow had not yet copied the newest {count} offsets"),
+    };
+    let lost = match answer.by_partition.iter().map(|partition| partition.known_losses).sum::<u64>() {
         0 => String::new(),
         count => format!("; the target lacks {count} records that `strait status losses` lists"),
     };
     format!(
-        "verification {} is {state}: {} records compared, {} differ; {} of {} partitions were compared completely{lost}{waiting}",
-        text("id"),
-        number("records"),
-        number("differences"),
-        number("partitions_done").saturating_sub(number("partitions_incomplete")),
-        number("partitions"),
+        "verification {id} is {state}: {records} records compared, {differences} differ; {compared} of {partitions} partitions were \
+         compared{how}{lost}{waiting}"
     )
 }
 
 impl VerifyArguments {
-    fn wait_for(&self, daemon: &DaemonArguments, id: &str) -> Result<Value, Failure> {
+    fn wait_for(&self, daemon: &DaemonArguments, id: &str) -> Result<WithJson<Verification>, Failure> {
         let (begun, mut progress) = (Instant::now(), Progress::new());
         loop {
-            let answer = match details(daemon, self.flow.copying(daemon)?, id) {
+            let done = match details(daemon, self.flow.copying(daemon)?, id) {
+                Ok(answer) if ["done", "failed", "paused"].contains(&answer.state.as_str()) => {
+                    return Ok(answer);
+                }
+                Ok(answer) => {
+                    let detail =
+                        format!("{} records compared, {} differ", answer.records, answer.differences);
+                    progress.show(fraction_done(&answer), &detail);
+                    format!("{} of {} partitions", answer.partitions_done, answer.partitions)
+                }
                 // A daemon that starts again continues it.
-                Err(failure) if failure.cause() == Some(Cause::Unreachable) => Value::Null,
-                answer => answer?,
+                Err(failure) if failure.cause() == Some(Cause::Unreachable) => {
+                    "its progress is unknown".to_owned()
+                }
+                Err(failure) => return Err(failure),
             };
-            if ["done", "failed", "paused"].iter().any(|state| answer["state"] == *state) {
-                return Ok(answer);
-            }
             if let Some(limit) = self.timeout.filter(|limit| begun.elapsed() >= *limit) {
                 let limit = humantime::format_duration(limit);
-                let done = format!("{} of {} partitions", answer["partitions_done"], answer["partitions"]);
                 let message = format!("verification {id} is not done after {limit}: {done}; it continues");
                 return Err(Failure::known(Cause::TimedOut, message));
-            }
-            if !answer.is_null() {
-                progress.show(
-                    fraction_done(&answer),
-                    &format!("{} records compared, {} differ", answer["records"], answer["differences"]),
-                );
             }
             std::thread::sleep(INTERVAL);
         }

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::choice::FlowChoice;
+use crate::command::daemon::answers::failover::Readiness;
+use crate::command::daemon::answers::flows::{Flow, HealthTime, Partition, PartitionList, Workers};
 use crate::command::daemon::{DaemonArguments, Request};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::progress::Progress;
@@ -43,7 +45,7 @@ pub(super) struct Arguments {
 /// The offsets that each partition has to cover. They are fixed when a partition is first seen, so the wait ends although producers
 /// keep writing.
 #[derive(Default)]
-struct Goals(BTreeMap<(String, i64), (i64, i64)>);
+struct Goals(BTreeMap<(String, i32), (i64, i64)>);
 
 /// How far the partitions are from their goals.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -58,47 +60,41 @@ struct Distance {
 impl Distance {
     /// A worker lists only its own partitions, but its `readiness` covers all. They have caught up once the oldest record that may be
     /// missing is younger than the wait.
-    fn of_workers(readiness: &Value, since_ms: i64) -> Self {
-        let loss = &readiness["loss"];
-        let is_fresh = loss["measured_at_ms"].as_i64() > Some(since_ms);
-        let times = readiness["evaluated_at_ms"].as_i64().zip(loss["seconds"].as_f64());
-        if is_fresh && times.is_some_and(|(at_ms, seconds)| at_ms - (seconds * 1_000.0) as i64 > since_ms) {
+    fn of_workers(readiness: &Readiness, since_ms: i64) -> Self {
+        let Readiness { loss, evaluated_at_ms, .. } = readiness;
+        let is_fresh = loss.measured_at_ms > Some(since_ms);
+        if is_fresh
+            && loss.seconds.is_some_and(|seconds| evaluated_at_ms - (seconds * 1_000.0) as i64 > since_ms)
+        {
             return Self::default();
         }
-        let left = loss["records"].as_i64().unwrap_or_default();
-        let mut checks = readiness["checks"].as_array().into_iter().flatten();
-        let failed = checks.find(|check| check["check"] == "partitions" && check["level"] == "failure");
+        let left = loss.records.unwrap_or_default();
+        let failed = readiness.failures().find(|check| check.check == "partitions");
         // A partition without a position leaves the loss unknown for good.
-        let is_lasting = is_fresh || readiness["evaluated_at_ms"].as_i64() > Some(since_ms + REPORT_DELAY_MS);
-        let stopped =
-            failed.filter(|_| is_lasting).and_then(|check| check["found"].as_str()).map(str::to_owned);
+        let is_lasting = is_fresh || *evaluated_at_ms > since_ms + REPORT_DELAY_MS;
+        let stopped = failed.filter(|_| is_lasting).map(|check| check.found.clone());
         Self { total: left, left, unmeasured: usize::from(!is_fresh || left == 0), stopped }
     }
 }
 
 impl Goals {
-    fn measure(&mut self, partitions: &[Value], since_ms: i64) -> Distance {
+    fn measure(&mut self, partitions: &[Partition], since_ms: i64) -> Distance {
         let mut distance = Distance { unmeasured: usize::from(partitions.is_empty()), ..Distance::default() };
-        for partition in partitions {
-            let (topic, number) = (
-                partition["topic"].as_str().unwrap_or_default(),
-                partition["partition"].as_i64().unwrap_or_default(),
-            );
+        for Partition { topic, partition: number, state, position, source_end, lag_measured_at_ms, .. } in
+            partitions
+        {
             // An end that was measured before the wait began may lack the newest records.
-            let is_fresh = partition["lag_measured_at_ms"].as_i64() > Some(since_ms);
-            let known =
-                partition["position"].as_i64().zip(partition["source_end"].as_i64()).filter(|_| is_fresh);
+            let known = position.zip(*source_end).filter(|_| *lag_measured_at_ms > Some(since_ms));
             let left = known.map(|(position, end)| {
-                let (begin, goal) = *self.0.entry((topic.to_owned(), number)).or_insert((position, end));
+                let (begin, goal) = *self.0.entry((topic.clone(), *number)).or_insert((position, end));
                 let left = (goal.min(end) - position).max(0);
                 distance.total += (goal - begin).max(left);
                 left
             });
             distance.left += left.unwrap_or_default();
             distance.unmeasured += usize::from(left.is_none());
-            let state = partition["state"].as_str().unwrap_or("unknown");
-            if (left > Some(0) || partition["position"].is_null()) && !MOVING.contains(&state) {
-                distance.stopped = Some(match state {
+            if (left > Some(0) || position.is_none()) && !MOVING.contains(&state.as_str()) {
+                distance.stopped = Some(match state.as_str() {
                     "refused" | "unauthorized" => format!(
                         "{topic}:{number} is {state}. If you have just removed the cause, the partition resumes automatically, \
                          so run this command again in a moment"
@@ -113,14 +109,12 @@ impl Goals {
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
     let (flow, timeout) = (arguments.flow.copying(daemon)?, arguments.timeout);
-    let read = || -> Result<Vec<Value>, Failure> {
-        let mut answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
-        Ok(answer.get_mut("partitions").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default())
-    };
+    let path = ["v1", "flows", flow, "partitions"];
+    let read = || daemon.call_as(&Request::get(&path)).map(|list: PartitionList| list.partitions);
     // By the daemon's clock, which may differ from this machine's.
     let since_ms = read()?
         .iter()
-        .filter_map(|partition| partition["lag_measured_at_ms"].as_i64())
+        .filter_map(|partition| partition.lag_measured_at_ms)
         .max()
         .map_or(0, |at_ms| at_ms + 10);
     let (begun, mut goals, mut progress) = (Instant::now(), Goals::default(), Progress::new());
@@ -134,9 +128,9 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         pause = INTERVAL * (partitions.len() / PARTITIONS_PER_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
         let Distance { total, left, unmeasured, stopped } = match worker_since_ms {
             None => goals.measure(&partitions, since_ms),
-            Some(since_ms) => match daemon.read(&["v1", "flows", flow, "readiness"]) {
+            Some(since_ms) => match daemon.read_as(&["v1", "flows", flow, "readiness"]) {
                 Err(failure) if failure.cause() == Some(Cause::Unreachable) => {
-                    Distance::of_workers(&Value::Null, since_ms)
+                    Distance { unmeasured: 1, ..Distance::default() }
                 }
                 other => Distance::of_workers(&other?, since_ms),
             },
@@ -185,18 +179,17 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
 
 /// The time by the daemon's clock, if other workers may have shards of the flow.
 fn time_of_worker(daemon: &DaemonArguments) -> Result<Option<i64>, Failure> {
-    let is_alone = daemon.read(&["v1", "workers"]).is_ok_and(|answer| {
-        answer["errors"].is_null() && answer["workers"].as_array().is_some_and(Vec::is_empty)
-    });
-    Ok(if is_alone { None } else { daemon.read(&["v1", "health"])?["evaluated_at_ms"].as_i64() })
+    let workers = daemon.read_as::<Workers>(&["v1", "workers"]);
+    if workers.is_ok_and(|list| list.workers.is_empty() && list.errors.is_empty()) {
+        return Ok(None);
+    }
+    Ok(Some(daemon.read_as::<HealthTime>(&["v1", "health"])?.evaluated_at_ms))
 }
 
 /// The reason, if the flow rests because of a move.
 fn inactivity(daemon: &DaemonArguments, flow: &str) -> Option<String> {
-    let status = daemon.read(&["v1", "flows", flow]).ok()?;
-    let target =
-        status["target"].as_str().filter(|_| status["state"] == "paused" && !status["inactive"].is_null())?;
-    Some(format!("clients work at its target {target}"))
+    let Flow { state, target, inactive, .. } = daemon.read_as(&["v1", "flows", flow]).ok()?;
+    (state == "paused" && inactive.is_some()).then(|| format!("clients work at its target {target}"))
 }
 
 /// Prints the result for programs. People read it on standard error.
@@ -213,6 +206,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::command::daemon::answers::parse;
 
     #[test]
     fn workers_have_caught_up_when_all_that_may_be_missing_is_younger_than_the_wait() {
@@ -224,11 +218,12 @@ mod tests {
             ("stopped", Some(15_000), 40.0, 9, "failure", (9, 0, true)),
         ] {
             let readiness = json!({
-                "evaluated_at_ms": 20_000,
-                "loss": { "measured_at_ms": measured_at_ms, "seconds": seconds, "records": records },
-                "checks": [{ "check": "partitions", "level": level, "found": "t-0 is refused" }],
+                "flow": "a--b", "is_ready": false, "evaluated_at_ms": 20_000, "replay": [],
+                "loss": { "measured_at_ms": measured_at_ms, "seconds": seconds, "records": records, "partitions": [] },
+                "checks": [{ "check": "partitions", "level": level, "found": "t-0 is refused", "fix": "" }],
             });
-            let Distance { left, unmeasured, stopped, .. } = Distance::of_workers(&readiness, 10_000);
+            let Distance { left, unmeasured, stopped, .. } =
+                Distance::of_workers(&parse(&readiness).expect(case), 10_000);
             assert_eq!((left, unmeasured, stopped.is_some()), expected, "{case}");
         }
     }
@@ -237,8 +232,10 @@ mod tests {
     fn the_goal_is_the_end_that_was_first_seen() {
         let mut goals = Goals::default();
         let mut at = |position: Option<i64>, end: i64, state: &str, at_ms: i64| {
-            let partition = json!({ "topic": "t", "partition": 0, "position": position, "source_end": end, "state": state, "lag_measured_at_ms": at_ms });
-            let Distance { total, left, unmeasured, stopped } = goals.measure(&[partition], 5);
+            let partition = json!({ "topic": "t", "partition": 0, "position": position, "source_end": end, "state": state,
+                "detail": "", "lag_measured_at_ms": at_ms });
+            let Distance { total, left, unmeasured, stopped } =
+                goals.measure(&[parse(&partition).expect("a partition")], 5);
             (total, left, unmeasured, stopped.is_some())
         };
         assert_eq!(at(None, 100, "waiting", 9), (0, 0, 1, false));

@@ -5,7 +5,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use serde_json::{Value, json};
 
 use crate::Failure;
-use crate::command::daemon::{DaemonArguments, rows_of, shown_state};
+use crate::command::daemon::answers::failover::{ActiveSide, ReadinessList};
+use crate::command::daemon::answers::flows::{Cluster, Clusters, Flow, Version};
+use crate::command::daemon::{DaemonArguments, rows_of};
 use crate::command::kafka::{Columns, preview, printable};
 
 const CLUSTERS: Columns = Columns::few(&["cluster", "state", "brokers", "bootstrap"]);
@@ -26,43 +28,35 @@ pub(super) const FLOWS: Columns = Columns {
 
 const ERRORS: Columns = Columns::few(&["flow", "subject", "at_ms", "error"]);
 
-pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
+pub(super) fn time(ms: u64) -> String {
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
 }
 
-pub(super) fn word<'a>(value: &'a Value, field: &str) -> &'a str {
-    value[field].as_str().unwrap_or("unknown")
-}
-
-pub(super) fn time(ms: &Value) -> Option<String> {
-    Some(humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms.as_u64()?)).to_string())
-}
-
-pub(super) fn read(daemon: &DaemonArguments, flows: &[Value]) -> Result<Value, Failure> {
-    let (version, readiness) = (daemon.read(&["version"])?, daemon.read(&["v1", "readiness"])?);
-    let clusters = Vec::from_iter(list(&daemon.read(&["v1", "clusters"])?["clusters"]).map(of_cluster));
+/// The version, and all details as `-o json` prints them.
+pub(super) fn read(daemon: &DaemonArguments, flows: &[Flow]) -> Result<(Version, Value), Failure> {
+    let version: Version = daemon.read_as(&["version"])?;
+    let readiness = daemon.read_as(&["v1", "readiness"])?;
+    let Clusters { clusters } = daemon.read_as(&["v1", "clusters"])?;
     let rows = Vec::from_iter(flows.iter().map(|flow| {
-        let id = word(flow, "id");
-        let active = daemon.read(&["v1", "flows", id, "active"]).unwrap_or_default();
+        let active = daemon.read_as::<ActiveSide>(&["v1", "flows", &flow.id, "active"]);
+        let clients_at = active.ok().and_then(|active| active.cluster);
         json!({
-            "flow": id, "state": shown_state(flow), "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
-            "lag_records": flow["lag_records"], "lag_seconds": flow["lag_seconds"], "clients_at": word(&active, "cluster"),
-            "can_fail_over": can_fail_over(flow, &readiness, &clusters), "paused_until_at_ms": flow["paused_until_ms"],
+            "flow": flow.id, "state": flow.shown_state(), "partitions": flow.partition_count, "records_per_second": flow.records_per_second,
+            "lag_records": flow.lag_records, "lag_seconds": flow.lag_seconds, "clients_at": clients_at.as_deref().unwrap_or("unknown"),
+            "can_fail_over": can_fail_over(flow, &readiness, &clusters), "paused_until_at_ms": flow.paused_until_ms,
         })
     }));
-    Ok(
-        json!({ "version": version["version"], "started_at_ms": version["started_at_ms"], "clusters": clusters, "flows": rows }),
-    )
+    let clusters = Vec::from_iter(clusters.iter().map(of_cluster));
+    let details = json!({ "version": version.version, "started_at_ms": version.started_at_ms, "clusters": clusters, "flows": rows });
+    Ok((version, details))
 }
 
-fn can_fail_over(flow: &Value, readiness: &Value, clusters: &[Value]) -> Option<&'static str> {
-    let ready = list(&readiness["flows"]).find(|one| one["flow"] == flow["id"]);
-    match (shown_state(flow), ready.map(|ready| ready["is_ready"] == true)) {
+fn can_fail_over(flow: &Flow, readiness: &ReadinessList, clusters: &[Cluster]) -> Option<&'static str> {
+    let is_ready = readiness.flows.iter().find(|one| one.flow == flow.id).map(|one| one.is_ready);
+    match (flow.shown_state(), is_ready) {
         ("failed_over" | "inactive", _) => None,
         // Readiness can be some seconds older than the state of the clusters.
-        _ if clusters.iter().any(|one| one["cluster"] == flow["target"] && one["state"] == "down") => {
-            Some("no")
-        }
+        _ if clusters.iter().any(|one| one.alias == flow.target && one.reached == Some(false)) => Some("no"),
         (_, Some(false)) => Some("no"),
         // A standby does not see what the owner's copy lacks.
         ("standby", _) | (_, None) => Some("unknown"),
@@ -70,25 +64,23 @@ fn can_fail_over(flow: &Value, readiness: &Value, clusters: &[Value]) -> Option<
     }
 }
 
-fn of_cluster(cluster: &Value) -> Value {
-    let state = match cluster["reached"].as_bool() {
-        Some(true) => "up",
-        Some(false) => "down",
-        None => "unknown",
+fn of_cluster(cluster: &Cluster) -> Value {
+    let (state, brokers) = match cluster.reached {
+        Some(true) => ("up", Some(cluster.brokers.len())),
+        Some(false) => ("down", None),
+        None => ("unknown", None),
     };
-    let brokers = (state == "up").then(|| list(&cluster["brokers"]).count());
-    json!({ "cluster": cluster["alias"], "state": state, "brokers": brokers, "bootstrap": cluster["addresses"] })
+    json!({ "cluster": cluster.alias, "state": state, "brokers": brokers, "bootstrap": cluster.addresses })
 }
 
-pub(super) fn text(details: &Value, flows: &[Value]) -> String {
+pub(super) fn text(version: &Version, details: &Value, flows: &[Flow]) -> String {
     let errors = Vec::from_iter(flows.iter().flat_map(|flow| {
-        list(&flow["errors"]).map(|one| {
-            [&flow["id"], &one["subject"], &one["at_ms"], &one["error"]].map(Value::clone).to_vec()
-        })
+        flow.errors
+            .iter()
+            .map(|one| vec![json!(flow.id), json!(one.subject), json!(one.at_ms), json!(one.error)])
     }));
-    let started = time(&details["started_at_ms"]).unwrap_or_else(|| "an unknown time".to_owned());
     let mut parts = vec![
-        format!("Strait {}, running since {started}\n", printable(word(details, "version"))),
+        format!("Strait {}, running since {}\n", printable(&version.version), time(version.started_at_ms)),
         preview(&CLUSTERS, &rows_of(details, "clusters", &CLUSTERS)),
         preview(&FLOWS, &rows_of(details, "flows", &FLOWS)),
     ];

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use strait_health::{Health, NextStep, Protection, Verdict};
 
-use super::details::{self, FLOWS, list, time, word};
-use crate::command::daemon::{DaemonArguments, rows_of, shown_state};
+use super::details::{self, FLOWS, time};
+use crate::command::daemon::answers::configuration::Overrides;
+use crate::command::daemon::answers::flows::{Flow, Flows};
+use crate::command::daemon::{DaemonArguments, rows_of};
 use crate::command::kafka::{Columns, Output, preview, print, print_answer, printable};
 use crate::{Cause, Failure, output};
 
@@ -19,21 +21,21 @@ const TOO_OLD: &str = "This replicator is too old to report its health. Upgrade 
 pub(super) struct Overview {
     /// `None` for a daemon before version 0.4.0.
     health: Option<Health>,
-    flows: Vec<Value>,
+    flows: Vec<Flow>,
     overrides: usize,
 }
 
 impl Overview {
     /// With `only`, it covers that flow and the opposite one.
     pub(super) fn read(daemon: &DaemonArguments, only: Option<&str>) -> Result<Self, Failure> {
-        let only = only.map(|id| daemon.read(&["v1", "flows", id])).transpose()?;
+        let only = only.map(|id| daemon.read_as::<Flow>(&["v1", "flows", id])).transpose()?;
         let is_shown = |source: &str, target: &str| {
             only.as_ref().is_none_or(|flow| {
-                [(source, target), (target, source)].contains(&(word(flow, "source"), word(flow, "target")))
+                [(source, target), (target, source)].contains(&(&flow.source, &flow.target))
             })
         };
-        let mut flows = Vec::from_iter(list(&daemon.read(&["v1", "flows"])?["flows"]).cloned());
-        flows.retain(|flow| is_shown(word(flow, "source"), word(flow, "target")));
+        let Flows { mut flows } = daemon.read_as(&["v1", "flows"])?;
+        flows.retain(|flow| is_shown(&flow.source, &flow.target));
         let health = match daemon.health() {
             Ok(mut health) => {
                 health.topic_sets.retain(|set| is_shown(&set.source, &set.target));
@@ -42,8 +44,10 @@ impl Overview {
             Err(failure) if failure.cause() == Some(Cause::NotFound) => None,
             Err(failure) => return Err(failure),
         };
-        let overrides = list(&daemon.read(&["v1", "config", "drift"])?["overrides"])
-            .filter(|one| only.is_none() || flows.iter().any(|flow| flow["id"] == one["flow"]))
+        let Overrides { overrides } = daemon.read_as(&["v1", "config", "drift"])?;
+        let overrides = overrides
+            .iter()
+            .filter(|one| only.is_none() || flows.iter().any(|flow| flow.id == one.flow))
             .count();
         Ok(Self { health, flows, overrides })
     }
@@ -57,11 +61,13 @@ impl Overview {
         if format == Output::Table && !has_details && self.health.is_some() {
             return Ok(output::print(&self.text())?);
         }
-        let mut status = details::read(daemon, &self.flows)?;
+        let (version, mut status) = details::read(daemon, &self.flows)?;
         match format {
-            Output::Table => {
-                Ok(output::print(&format!("{}\n{}", self.text(), details::text(&status, &self.flows)))?)
-            }
+            Output::Table => Ok(output::print(&format!(
+                "{}\n{}",
+                self.text(),
+                details::text(&version, &status, &self.flows)
+            ))?),
             Output::Json | Output::Yaml => {
                 status["attention"] = json!(self.attention());
                 status["notes"] = json!(self.notes());
@@ -91,10 +97,9 @@ impl Overview {
     }
 
     fn notes(&self) -> Vec<String> {
-        let paused = self.flows.iter().filter(|flow| shown_state(flow) == "paused");
-        let pauses = paused.filter_map(|flow| {
-            Some(format!("{} is paused until {}.", word(flow, "id"), time(&flow["paused_until_ms"])?))
-        });
+        let paused = self.flows.iter().filter(|flow| flow.shown_state() == "paused");
+        let pauses = paused
+            .filter_map(|flow| Some(format!("{} is paused until {}.", flow.id, time(flow.paused_until_ms?))));
         let mut notes = distinct(self.sets().flat_map(|set| set.notes.iter().cloned()).chain(pauses));
         if self.flows.is_empty() {
             notes.push("The replicator has no flow, so it protects nothing.".to_owned());

@@ -15,6 +15,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "strait-replicator",
             "strait-bench",
             "strait-client",
+            "strait-failover",
             "strait-gateway",
             "strait-health",
             "strait-http",

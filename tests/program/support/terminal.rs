@@ -87,3 +87,33 @@ pub(crate) fn topic_set(target: &str) -> Value {
 pub(crate) fn health(sets: &[Value]) -> Value {
     json!({ "evaluated_at_ms": 1, "topic_sets": sets })
 }
+
+/// The flow from east to west, as `/v1/flows` lists it.
+pub(crate) fn flow(state: &str) -> Value {
+    json!({ "id": "east--west", "source": "east", "target": "west", "state": state })
+}
+
+/// The least that an idle replicator answers to a request, for the routes that a test does not care about.
+pub(crate) fn idle_answer(request: &str) -> Value {
+    let route = request.split('?').next().unwrap_or_default();
+    match route.rsplit('/').next().unwrap_or_default() {
+        "version" => json!({ "version": "0.4.0", "started_at_ms": 0 }),
+        "flows" | "readiness" => json!({ "flows": [] }),
+        "partitions" | "reset" => json!({ "partitions": [] }),
+        list @ ("clusters" | "topics" | "workers") => json!({ list: [] }),
+        "drift" => json!({ "overrides": [] }),
+        "active" => json!({ "bootstrap": [] }),
+        "readiness:evaluate" => {
+            json!({ "flow": "east--west", "is_ready": true, "evaluated_at_ms": 0, "checks": [],
+            "loss": { "partitions": [] }, "replay": [] })
+        }
+        "operation" | "failover" | "reverse" | "approve" | "abort" => {
+            json!({ "id": "1", "kind": "failover", "flow": "east--west",
+            "state": "awaiting_approval", "steps": [], "waits_for": "" })
+        }
+        _ if route.starts_with("GET") => json!({}),
+        _ => {
+            json!({ "flow": "east--west", "dry_run": false, "kind": "unchanged", "applied": "at_once", "settings": [] })
+        }
+    }
+}
