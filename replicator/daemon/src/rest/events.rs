@@ -166,8 +166,9 @@ fn event_of(kind: &str, data: &impl Serialize) -> Event {
 
 /// Follows what happens
 ///
-/// Server-sent events: `flow` with a flow's state, at first for each flow and then whenever it changes; `audit` with each new entry of the
-/// audit log; `missed` when the caller was too slow for some of these. A comment comes every 15 seconds when nothing else does. At most 64 callers are served.
+/// Server-sent events: `flow` with a flow's state, at first for each flow and then whenever it changes; `change` with each change to a flow;
+/// `audit` with each new entry of the audit log; `missed` when the caller was too slow for some of these. A comment comes every 15 seconds when
+/// nothing else does. At most 64 callers are served.
 #[utoipa::path(
     get, path = "/v1/events", tag = "daemon",
     responses(
