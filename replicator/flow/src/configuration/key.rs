@@ -110,7 +110,11 @@ impl Key {
 
     /// Whether a value of the right type is allowed, as far as this key alone decides.
     pub fn is_in_range(&self, value: &Value) -> bool {
-        value.as_i64().is_none_or(|number| self.special == Some(number) || self.range.contains(&number))
+        match value.as_i64() {
+            Some(number) => self.special == Some(number) || self.range.contains(&number),
+            // No range reaches beyond the signed numbers.
+            None => !value.is_u64(),
+        }
     }
 }
 
@@ -121,4 +125,18 @@ fn is_a<T: DeserializeOwned>(value: &Value) -> bool {
 /// A default as the documentation shows it.
 pub(super) fn json_of<T: Serialize>(default: &T) -> Value {
     serde_json::to_value(default).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_number_beyond_the_signed_ones_is_out_of_range() {
+        let key = Key { range: 100..=i64::MAX, ..Key::new::<u64>("flows.limit", "", None, "") };
+        let values = [json!(99), json!(100), json!(i64::MAX), json!(1_u64 << 63), json!(u64::MAX)];
+        assert_eq!(values.map(|value| key.is_in_range(&value)), [false, true, true, false, false]);
+    }
 }
