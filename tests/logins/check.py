@@ -36,8 +36,8 @@ WRONG_SECRETS = {
     "encoded-secret": ("canary", "wrong-canary", "refused the request (HTTP 401): invalid_client"),
     "strimzi": ("canary", "wrong-canary", "refused the request (HTTP 401): invalid_client"),
     "assertion": ("assertion.key", "stranger.key", "refused the request (HTTP 401): invalid_client"),
-    "keytab": ("strait.keytab", "outdated.keytab", "Kerberos: no ticket for kafka/localhost"),
-    "ticket-cache": ("/tickets", "/no-tickets", "Kerberos: no ticket for kafka/localhost"),
+    "keytab": ("strait.keytab", "outdated.keytab", "Kerberos: could not get a ticket for kafka/localhost"),
+    "ticket-cache": ("/tickets", "/no-tickets", "Kerberos: could not get a ticket for kafka/localhost"),
     "delegation-token": ('password="', 'password="canary', "invalid credentials"),
 }
 
