@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use strait_client::{ClientError, Cluster, Metadata, Topic};
+use strait_client::{Metadata, Topic};
 use strait_replicator_core::rename::is_taken_for_heartbeats;
 use strait_replicator_core::selection::FlowSelection;
 
@@ -19,18 +19,13 @@ pub fn selected_topics<'a>(
 }
 
 /// With `rename = "identity"`: topics that MirrorMaker 2 or an earlier release copied under another name. They continue there.
-pub(super) async fn renamed_before(
-    flow: &Flow,
-    source: &Cluster,
-    target: &Cluster,
-) -> Result<BTreeSet<String>, ClientError> {
+pub(super) fn renamed_before(flow: &Flow, source: &Metadata, target: &Metadata) -> BTreeSet<String> {
     if flow.rename != Rename::Identity {
-        return Ok(BTreeSet::new());
+        return BTreeSet::new();
     }
-    let (source, target) = tokio::try_join!(source.refresh(None), target.refresh(None))?;
     let was_renamed = |topic: &&String| {
         let name_of_before = format!("{}{}{topic}", flow.name_of_source(), flow.separator);
         is_taken_for_heartbeats(topic, &flow.separator) && target.topics.contains_key(&name_of_before)
     };
-    Ok(source.topics.keys().filter(was_renamed).cloned().collect())
+    source.topics.keys().filter(was_renamed).cloned().collect()
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use futures_util::TryFutureExt;
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
 use strait_replicator_core::copy::{FailedCommits, FlowProducers, Position, Settings, TransactionalId};
@@ -18,7 +19,7 @@ use tracing::info;
 use super::error::StartError;
 use super::shared::Shared;
 use super::{Ready, Running, ShardContext, once};
-use crate::configuration::{Flow, OffsetSyncs};
+use crate::configuration::{Flow, OffsetSyncs, Rename};
 use crate::flow::assignment::Assignment;
 use crate::flow::copy::{CopyContext, CopyTask, producer_expiry};
 use crate::flow::live::LiveFlow;
@@ -114,10 +115,20 @@ pub(super) async fn start(
 
 /// The flow with the topics that MirrorMaker 2 or an earlier release copied under another name.
 async fn with_former_names(flow: Flow, clusters: &FlowClusters) -> Result<Flow, StartError> {
-    let renamed = renamed_before(&flow, &clusters.source, &clusters.target).await;
-    let renamed_before =
-        renamed.map_err(|source| StartError::Target { alias: flow.target.clone(), source })?;
-    Ok(Flow { renamed_before, ..flow })
+    if flow.rename != Rename::Identity {
+        return Ok(flow);
+    }
+    let (source, target) = tokio::try_join!(
+        clusters
+            .source
+            .refresh(None)
+            .map_err(|source| StartError::Source { alias: flow.source.clone(), source }),
+        clusters
+            .target
+            .refresh(None)
+            .map_err(|source| StartError::Target { alias: flow.target.clone(), source }),
+    )?;
+    Ok(Flow { renamed_before: renamed_before(&flow, &source, &target), ..flow })
 }
 
 impl Shared {

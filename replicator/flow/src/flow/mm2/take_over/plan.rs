@@ -45,11 +45,11 @@ pub async fn plan(
 ) -> Result<Vec<TakeOverRow>, TakeOverError> {
     let source = Cluster::connect(source.client_config()).await?;
     let target = Cluster::connect(target.client_config()).await?;
-    let renamed_before = renamed_before(flow, &source, &target).await?;
+    let (metadata, remote) = tokio::try_join!(source.refresh(None), target.refresh(None))?;
+    let renamed_before = renamed_before(flow, &metadata, &remote);
     let flow = &Flow { renamed_before, ..flow.clone() };
     let selection = flow.selection(flow.policy().map_err(TakeOverError::Configuration)?)?;
     let take_over = TakeOver::read(flow, &source, &target).await?;
-    let metadata = source.refresh(None).await?;
     let group = match take_over.as_ref().filter(|take_over| take_over.has_group()) {
         Some(take_over) => Some(take_over.group().await?),
         None => None,
