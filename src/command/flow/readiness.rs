@@ -61,7 +61,7 @@ fn row(output: Output, Check { check, level, found, fix }: &Check) -> Vec<Value>
 }
 
 /// What a failover now would cost, in one line.
-fn costs(Readiness { loss, replay, drain_seconds, .. }: &Readiness) -> String {
+fn costs(Readiness { loss, replay, replay_records, drain_seconds, .. }: &Readiness) -> String {
     let lost = [
         loss.records.map(|records| format!("{records} records")),
         loss.bytes.map(|bytes| format!("{bytes} bytes")),
@@ -69,15 +69,18 @@ fn costs(Readiness { loss, replay, drain_seconds, .. }: &Readiness) -> String {
     ];
     let lost = Vec::from_iter(lost.into_iter().flatten());
     let lost = if lost.is_empty() { "not known".to_owned() } else { lost.join(", ") };
-    let replayed: i64 = replay.iter().filter_map(|group| group.records).sum();
-    let unknown = match replay.iter().filter(|group| group.records.is_none()).count() {
-        0 => String::new(),
-        1 => ", and an unknown number in 1 group".to_owned(),
-        count => format!(", and an unknown number in {count} groups"),
+    // An earlier version sends no total. A sum of 0 proves nothing, because a standby lists no groups.
+    let listed = replay.iter().filter_map(|group| group.records).sum();
+    let unknown = replay.iter().filter(|group| group.records.is_none()).count();
+    let replayed = match (replay_records.or((listed > 0).then_some(listed)), unknown) {
+        (None, _) => "not known".to_owned(),
+        (Some(records), 0) => format!("{records} records"),
+        (Some(records), 1) => format!("{records} records, and an unknown number in 1 group"),
+        (Some(records), _) => format!("{records} records, and an unknown number in {unknown} groups"),
     };
     let drain = drain_seconds.map_or_else(|| "not known".to_owned(), seconds);
     format!(
-        "a failover now loses: {lost}; groups would read again: {replayed} records{unknown}; time until all records are copied: {drain}"
+        "a failover now loses: {lost}; groups would read again: {replayed}; time until all records are copied: {drain}"
     )
 }
 
@@ -102,5 +105,9 @@ mod tests {
         assert_eq!(costs(&readiness), expected);
         (readiness.loss.records, readiness.loss.seconds) = (None, None);
         assert!(costs(&readiness).starts_with("a failover now loses: not known"));
+        readiness.replay.clear();
+        assert!(costs(&readiness).contains("groups would read again: not known;"));
+        readiness.replay_records = Some(0);
+        assert!(costs(&readiness).contains("groups would read again: 0 records;"));
     }
 }

@@ -94,6 +94,7 @@ pub(crate) struct Readiness {
     pub(crate) checks: Vec<Check>,
     pub(crate) loss: LossEstimate,
     pub(crate) replay: Vec<GroupReplay>,
+    pub(crate) replay_records: Option<i64>,
     pub(crate) drain_seconds: Option<f64>,
 }
 
