@@ -104,7 +104,7 @@ async function moveWithoutSource(page, look) {
   await tour(page, look, 'source-dead');
   const move = await action(next, 'Unplanned move to west', { Reason: 'east is lost' });
   assert.equal(move.command, "strait move east--west --to west --accept-loss --reason 'east is lost'");
-  await move.dialog.getByText(/^This move would lose at least 1 record /).waitFor();
+  await move.dialog.getByText(/^This move would lose about 1 record /).waitFor();
   assert.ok(await move.dialog.getByRole('button', { name: 'Unplanned move to west', exact: true }).isDisabled(), 'the id is typed first');
   await move.dialog.getByLabel('To confirm').fill('east--west');
   await look('unplanned');

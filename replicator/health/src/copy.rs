@@ -149,15 +149,16 @@ impl Loss {
     /// Completes the sentence "A disaster would lose ...".
     pub fn describe(&self) -> String {
         let age = self.seconds.filter(|seconds| *seconds >= 1.0).map(duration);
-        let at_least = if self.is_lower_bound { "at least " } else { "" };
+        // The count includes transaction markers, so it is no minimum either.
+        let (about, more) = if self.is_lower_bound { ("about ", ", and possibly more") } else { ("", "") };
         match (self.records, age) {
             (Some(0), _) if !self.is_lower_bound => "nothing".to_owned(),
             (Some(0) | None, Some(age)) => format!("any records of the last {age}"),
             (Some(0), None) => "any records that this daemon has not seen".to_owned(),
             (None, None) => "an unknown number of records".to_owned(),
-            (Some(records), None) => format!("{at_least}{}", counted(records, "record")),
+            (Some(records), None) => format!("{about}{}{more}", counted(records, "record")),
             (Some(records), Some(age)) => {
-                format!("{at_least}{} of the last {age}", counted(records, "record"))
+                format!("{about}{} of the last {age}{more}", counted(records, "record"))
             }
         }
     }

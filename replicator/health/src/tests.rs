@@ -210,7 +210,7 @@ fn a_loss_is_nothing_only_if_that_was_measured() {
             "an unknown number of records",
         ),
         (&[fall_behind], "7 records of the last 90 s"),
-        (&[fall_behind, lose_east], "at least 7 records of the last 90 s"),
+        (&[fall_behind, lose_east], "about 7 records of the last 90 s, and possibly more"),
         (&[|facts| orders(facts).rpo_seconds = Some(20.0)], "any records of the last 20 s"),
         (&[|facts| facts.flows[0].runs_elsewhere = true], "any records that this daemon has not seen"),
         (&[|facts| facts.flows[0].topics.clear()], "an unknown number of records"),
