@@ -2,6 +2,7 @@
 
 use crate::active_side::ActiveRecord;
 use crate::operation::{Operation, OperationKind};
+use crate::settlement::choices_after_drop;
 use crate::topic_set::TopicSet;
 
 /// The state of a flow as people see it. REST also calls a flow `paused` if it copies nothing because clients work at its target;
@@ -34,6 +35,8 @@ pub struct Absence<'a> {
     pub is_opposite_running: bool,
     /// The records at the source that wait for a decision, if they were counted.
     pub unsent_records: Option<u64>,
+    /// The flow has `offsets = "same"`.
+    pub keeps_offsets: bool,
     /// The id of the cluster that answers at the source's address.
     pub source_id: Option<&'a str>,
 }
@@ -52,6 +55,7 @@ impl<'a> Absence<'a> {
             is_derived: false,
             is_opposite_running: false,
             unsent_records: None,
+            keeps_offsets: false,
             source_id: None,
         }
     }
@@ -139,7 +143,8 @@ impl<'a> Absence<'a> {
             ),
             (true, true) if let Some(records @ 1..) = self.unsent_records => format!(
                 "{records} records exist only at {source} and wait for your decision; to move clients there, run \
-                 `strait move {id} --to {source} --unsent drop`, `export` or `replay`"
+                 `strait move {id} --to {source} --unsent drop`{}",
+                choices_after_drop(self.keeps_offsets)
             ),
             (true, _) => format!("to move clients back to {source}, run `strait move {id} --to {source}`"),
             (false, true) if is_rebuilt => format!(
@@ -234,5 +239,8 @@ mod tests {
         ] {
             assert!(absence.next_step().starts_with(expected), "{}", absence.next_step());
         }
+        let unsent = |keeps_offsets| Absence { unsent_records: Some(3), keeps_offsets, ..copied }.next_step();
+        assert!(unsent(false).ends_with("--unsent drop`, `export` or `replay`"));
+        assert!(unsent(true).ends_with("--unsent drop` or `export`"));
     }
 }

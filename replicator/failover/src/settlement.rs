@@ -30,14 +30,17 @@ pub enum Settlement {
     ReplayAfterMove,
 }
 
+/// The values of `--unsent` that complete a sentence which has named `drop`. Records that must keep their offsets cannot be replayed.
+pub fn choices_after_drop(keeps_offsets: bool) -> &'static str {
+    if keeps_offsets { " or `export`" } else { ", `export` or `replay`" }
+}
+
 /// Why the user has to choose again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Unsettled {
-    #[error(
-        "{0} records never reached the target; repeat the failback with `--unsent drop`, `export` or `replay`"
-    )]
-    Undecided(u64),
+    #[error("{count} records never reached the target; repeat the failback with `--unsent drop`{}", choices_after_drop(*.keeps_offsets))]
+    Undecided { count: u64, keeps_offsets: bool },
     #[error(
         "a replay would also bring back the copies of a flow with `delivery = \"at_least_once\"`; use `--unsent export` or `drop`"
     )]
@@ -52,7 +55,7 @@ impl UnsentRecords {
     pub fn settlement(self, choice: Unsent) -> Result<Settlement, Unsettled> {
         match choice {
             _ if self.count == 0 => Ok(Settlement::Nothing),
-            Unsent::Ask => Err(Unsettled::Undecided(self.count)),
+            Unsent::Ask => Err(Unsettled::Undecided { count: self.count, keeps_offsets: self.keeps_offsets }),
             Unsent::Drop => Ok(Settlement::Drop),
             Unsent::Export => Ok(Settlement::Export),
             Unsent::Replay if self.is_among_anonymous_copies => Err(Unsettled::AnonymousCopies),
@@ -84,7 +87,7 @@ mod tests {
             (UnsentRecords { is_compacted: true, ..plain }, UnsentRecords { keeps_offsets: true, ..plain });
         for (records, choice, expected, may_be_left_out) in [
             (UnsentRecords::default(), Unsent::Ask, Ok(Settlement::Nothing), false),
-            (plain, Unsent::Ask, Err(Unsettled::Undecided(3)), false),
+            (plain, Unsent::Ask, Err(Unsettled::Undecided { count: 3, keeps_offsets: false }), false),
             (plain, Unsent::Drop, Ok(Settlement::Drop), true),
             (equal, Unsent::Export, Ok(Settlement::Export), true),
             (plain, Unsent::Replay, Ok(Settlement::ReplayNow), false),

@@ -7,6 +7,7 @@ use strait_failover::admission::Elsewhere;
 use strait_failover::operation::{Operation, OperationKind, Side, Step};
 use strait_failover::readiness::Readiness;
 use strait_failover::report::Findings;
+use strait_failover::settlement::Unsettled;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
@@ -60,27 +61,31 @@ pub struct TopicNames {
 }
 
 /// Explains what `--unsent` decides, with the counts of the last reverse.
-fn unsent_choices(Flow { source, target, .. }: &Flow, counted: Option<&Findings>) -> Vec<String> {
+fn unsent_choices(flow: &Flow, counted: Option<&Findings>) -> Vec<String> {
+    let Flow { source, target, .. } = flow;
     let Some((found, records)) = counted.and_then(|found| Some((found, found.unsent_records()?))) else {
         return vec![format!("it is not known how many records exist only at {source}")];
     };
     if records == 0 {
         return Vec::new();
     }
-    let read = found.groups.iter().filter_map(|moved| {
-        let records = moved.read_unsent.filter(|records| *records > 0)?;
-        Some(format!(
-            "group {} had read {records} of them, and reads these again with `--unsent replay`",
-            moved.group
-        ))
-    });
-    let choices = [
-        format!("{records} records exist only at {source}"),
-        format!(
+    let keeps_offsets = found.unsent.iter().flatten().any(|one| flow.keeps_offsets(&one.topic));
+    let replay = match keeps_offsets {
+        true => format!("with `--unsent replay`, the move is aborted: {}", Unsettled::EqualOffsets),
+        false => format!(
             "with `--unsent replay`, they are copied to {target}, except for outdated values of compacted topics and the records of \
              deleted topics. A group that has not read them there returns to the first of them, \
              and so rereads everything that was written to their partitions at {target}"
         ),
+    };
+    let rereads = if keeps_offsets { "" } else { ", and reads these again with `--unsent replay`" };
+    let read = found.groups.iter().filter_map(|moved| {
+        let records = moved.read_unsent.filter(|records| *records > 0)?;
+        Some(format!("group {} had read and committed {records} of them{rereads}", moved.group))
+    });
+    let choices = [
+        format!("{records} records exist only at {source}"),
+        replay,
         format!(
             "with `--unsent drop` or `export`, a group that has caught up at {target} continues after them and rereads nothing"
         ),

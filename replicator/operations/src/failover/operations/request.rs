@@ -67,7 +67,9 @@ pub enum OperationError {
         "flow {0} is paused by a drill; wait for the drill to end, or resume the flow to end the drill now"
     )]
     Isolated(String),
-    #[error("the flow is not ready: {0}; fix these checks, or add --force to start anyway")]
+    #[error(
+        "the flow is not ready: {0}; `strait status readiness` says whether to wait or what to fix. To start anyway, add --force"
+    )]
     NotReady(String),
     #[error(
         "the existing reverse flow {reverse} would not replicate records back to the original source: {reason}. Run `strait flow delete \
@@ -158,7 +160,7 @@ impl Asked {
                 "some records exist only at {target}, and the report that lists them is missing or damaged, so Strait cannot drop or \
                  export them; add `--unsent replay` to copy them"
             )),
-            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(records, target)),
+            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(records, target, flow)),
         }
     }
 }

@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::report::{Findings, Report, UnsentPartition};
+use strait_failover::settlement::choices_after_drop;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::selection::TopicFilter;
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::outcome::NotDone;
 use super::progress::{Leg, remote_set};
@@ -109,8 +110,9 @@ pub(super) fn counted_in(context: &FailoverContext, flow: &str, patterns: &[Stri
 }
 
 /// The refusal of a move without `--unsent`.
-pub(super) fn undecided(records: u64, cluster: &str) -> String {
-    format!("{records} records exist only at {cluster}; add `--unsent drop`, `export` or `replay`")
+pub(super) fn undecided(records: u64, cluster: &str, flow: &Flow) -> String {
+    let choices = choices_after_drop(flow.offsets == Offsets::Same);
+    format!("{records} records exist only at {cluster}; add `--unsent drop`{choices}")
 }
 
 /// The unsent records at the side to which an operation moves clients. A failback has counted them itself.
