@@ -252,7 +252,11 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
         };
         let remote = Name { text, prefix };
         target.add(ResourceType::Topic, &remote, &[Read, Write, Create], "copying records");
-        target.add(ResourceType::Topic, &remote, &[Alter], "adding partitions");
+        // The topic of heartbeats keeps its one partition and its configs.
+        let may_change = topic.text != HEARTBEATS_TOPIC;
+        if may_change {
+            target.add(ResourceType::Topic, &remote, &[Alter], "adding partitions");
+        }
         if flow.keeps_offsets(&topic.text) {
             target.add(
                 ResourceType::Topic,
@@ -268,7 +272,9 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
             target.add(ResourceType::Topic, &remote, &[DescribeConfigs], "import_offsets_from_group");
         }
         if flow.sync_topic_configs {
-            target.add(ResourceType::Topic, &remote, &[DescribeConfigs, AlterConfigs], "sync_topic_configs");
+            let operations: &[_] =
+                if may_change { &[DescribeConfigs, AlterConfigs] } else { &[DescribeConfigs] };
+            target.add(ResourceType::Topic, &remote, operations, "sync_topic_configs");
         }
     }
     if flow.may_keep_offsets() {
@@ -409,7 +415,13 @@ mod tests {
         for line in ["west Read east.orders", "east Write orders"] {
             assert!(needs.iter().any(|need| need == line), "{line} is not in {needs:?}");
         }
-        for line in ["west Read orders", "east Write west.orders", "west DescribeConfigs heartbeats"] {
+        for line in [
+            "west Read orders",
+            "east Write west.orders",
+            "west DescribeConfigs heartbeats",
+            "west Alter east.heartbeats",
+            "west AlterConfigs east.heartbeats",
+        ] {
             assert!(needs.iter().all(|need| need != line), "{line} is in {needs:?}");
         }
     }

@@ -128,10 +128,13 @@ impl Question<'_> {
         let flows = std::slice::from_ref(self.forward);
         let setup = Setup { worker_group: &self.worker_group, flows, own_topics: &own_topics };
         let mut needs = needs::of_flow(self.reverse, &self.returning, &setup);
-        // The check `permissions` reports whether Strait may change ACLs.
+        // Records return even if Strait cannot sync configs or add partitions, so that must not hold up a move. The check `permissions`
+        // reports whether Strait may change ACLs.
+        let upkeep = [Operation::Alter, Operation::DescribeConfigs, Operation::AlterConfigs];
         needs.retain(|need| {
             need.cluster == alias
-                && (need.resource_type, need.operation) != (ResourceType::Cluster, Operation::Alter)
+                && need.resource_type != ResourceType::Cluster
+                && !upkeep.contains(&need.operation)
         });
         let lacks = lacking(&connection, &needs).await;
         Ok(Answer {
