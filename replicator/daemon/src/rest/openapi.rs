@@ -33,7 +33,7 @@ const TAGS: [(&str, &str); 7] = [
 ];
 
 /// Errors that several routes answer with: status, name, what it means.
-const PROBLEMS: [(&str, &str, &str); 9] = [
+const PROBLEMS: [(&str, &str, &str); 10] = [
     ("400", "BadRequest", "A parameter or the body can't be used; `detail` names it and what is allowed."),
     ("401", "NotAuthenticated", "A token is needed."),
     ("403", "NotAllowed", "The caller's role is too low."),
@@ -43,6 +43,7 @@ const PROBLEMS: [(&str, &str, &str); 9] = [
         "There is no such thing; `type` ends in `flow-not-found`, `group-not-found` and so on.",
     ),
     ("408", "TooSlow", "The body did not arrive within 30 seconds."),
+    ("409", "NotPossibleNow", "The flow's present state does not allow this; `detail` says why."),
     ("413", "TooLarge", "The body is too large, or asks about too much."),
     ("415", "NotJson", "The body is not `application/json`."),
     ("422", "WrongBody", "The body does not match its schema, or the route takes no body."),
@@ -183,6 +184,7 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
     }
     if method != "get" {
         errors.extend(["408", "413", "422"]);
+        errors.extend(named.contains(&"flow").then_some("409"));
     }
     let Some(answers) = operation["responses"].as_object_mut() else { return };
     // What a handler says of a status is more exact.
