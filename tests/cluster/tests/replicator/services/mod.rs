@@ -161,7 +161,7 @@ fn a_throttled_target_is_not_taken_for_an_empty_one() -> Result<()> {
     strait.stop(HANG)?;
     // Without its positions, the flow has to read the existing copy to find its end.
     strait.delete_data()?;
-    admin::delete(&scenario.west.kafka, "__strait_state")?;
+    admin::delete(&scenario.west.kafka, "strait-state.internal")?;
     drop(strait);
 
     scenario.east.write("", "second", 100)?;
