@@ -1,5 +1,7 @@
 //! A broker comes back with an earlier state of its log.
 
+use std::time::Duration;
+
 use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
@@ -9,6 +11,9 @@ use strait_cluster_tests::wait::Attempt;
 use crate::states::flow::{
     SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state,
 };
+
+/// After a kill, a partition waits this long for its last request before it continues behind a truncation.
+const LATE_REQUESTS: Duration = Duration::from_secs(30);
 
 pub(crate) fn at_the_source(bridge: &Bridge) {
     let name = "shortened";
@@ -101,6 +106,7 @@ fn a_truncation_between_the_stored_position_and_the_end_of_the_copy_is_found() {
 
     let accepted = serde_json::json!({ "on_diverged": "continue" });
     strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &accepted).expect("changed");
+    strait.wait_partition(FLOW, ("orders", 0), "running", LATE_REQUESTS + SOON).expect("running");
     let wanted = [expected("old", 0..150), expected("new", 0..80)].concat();
     assert_target(&bridge, &mut strait, "orders", &wanted);
     assert_losses(&mut strait, "orders", &[("diverged", (100, 149))]);
