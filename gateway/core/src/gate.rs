@@ -1,4 +1,5 @@
-//! What may pass an instance at one moment. Each connection asks before it forwards a write, and again before it acknowledges one.
+//! What may pass an instance at one moment. Each connection asks before it forwards a write, and again before it acknowledges one
+//! or passes on what it has read from a log.
 
 use std::time::Duration;
 
@@ -32,12 +33,12 @@ pub struct Pass {
     is_ending_transactions: bool,
 }
 
-/// Whether the response to a write may reach its client.
+/// Whether the response to a write, or to a read of a log, may reach its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acknowledgement {
     Now,
     Later,
-    /// A move may have gone on without this instance, and not copied that write.
+    /// A move may have gone on without this instance, and not copied those records.
     Never,
 }
 
@@ -90,6 +91,16 @@ impl Gate {
     pub fn acknowledgement(&self, pass: Pass, now: Now) -> Acknowledgement {
         match self.lapses == pass.lapses && self.has_lease(now) || self.is_open(now) {
             _ if self.term != pass.term => Acknowledgement::Never,
+            true => Acknowledgement::Now,
+            false => Acknowledgement::Later,
+        }
+    }
+
+    /// Whether a client may see a log of the cluster of `term`. A write that was delayed can still extend that log after a switch, and a
+    /// consumer that got its records would skip those with the same offsets at the new cluster.
+    pub fn delivery(&self, term: Term, now: Now) -> Acknowledgement {
+        match self.has_lease(now) {
+            _ if self.term != term => Acknowledgement::Never,
             true => Acknowledgement::Now,
             false => Acknowledgement::Later,
         }

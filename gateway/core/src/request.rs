@@ -73,6 +73,11 @@ impl Incoming {
         self.need
     }
 
+    /// Whether the response has records or offsets from which a consumer takes its position.
+    pub fn reads_log(&self) -> bool {
+        matches!(self.key(), ApiKey::FETCH | ApiKey::LIST_OFFSETS)
+    }
+
     pub fn client_id(&self) -> &str {
         self.header.client_id.as_deref().unwrap_or_default()
     }

@@ -145,6 +145,26 @@ fn a_suspended_instance_acknowledges_a_write_only_if_no_switch_has_passed_it() {
 }
 
 #[test]
+fn an_instance_that_was_cut_off_delivers_records_only_if_no_switch_has_passed_it() {
+    for (is_aborted, expected) in [(true, Acknowledgement::Now), (false, Acknowledgement::Never)] {
+        let (mut clusters, mut gateway) = serving();
+        let verdict =
+            |gateway: &Agreement, second| gateway.gate(at(second)).delivery(Term::FIRST, at(second));
+        clusters.direct(Phase::Holding);
+        clusters.renew(&mut gateway, &[EAST], 2..=2);
+        assert_eq!(verdict(&gateway, 2.0), Acknowledgement::Now, "fetches continue during a hold");
+        assert_eq!(verdict(&gateway, 20.0), Acknowledgement::Later);
+        if is_aborted {
+            _ = clusters.direct(Phase::Serving)
+        } else {
+            clusters.fail_over(true)
+        }
+        clusters.renew(&mut gateway, &[EAST, WEST], 20..=20);
+        assert_eq!(verdict(&gateway, 20.0), expected);
+    }
+}
+
+#[test]
 fn an_instance_that_returns_hears_both_clusters_before_it_writes_and_tells_the_outdated_one() {
     let (mut clusters, mut gateway) = serving();
     clusters.fail_over(true);

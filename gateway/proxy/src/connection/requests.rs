@@ -188,7 +188,8 @@ impl<'a> Requests<'a> {
                     && write.as_ref().is_some_and(|(pass, _)| pass.is_ending_transactions());
                 // A write behind a held response could not be answered, and the switch would wait for it.
                 let (answered, awaited) = (expected.is_awaited() || is_held).then(oneshot::channel).unzip();
-                room.send(Owed::Response(Forwarded { expected, write, is_held, answered }));
+                let reads_log = incoming.reads_log();
+                room.send(Owed::Response(Forwarded { expected, write, reads_log, is_held, answered }));
                 awaited
             }
         };

@@ -30,6 +30,7 @@ pub(super) enum Owed {
 pub(super) struct Forwarded {
     pub(super) expected: Expected,
     pub(super) write: Option<(Pass, InFlight)>,
+    pub(super) reads_log: bool,
     /// It is an EndTxn whose response waits for the end of the switch.
     pub(super) is_held: bool,
     /// The requests' loop is waiting for this response.
@@ -131,7 +132,7 @@ impl<'a> Responses<'a> {
 
     async fn forward(
         &mut self,
-        Forwarded { expected, write, is_held, answered }: Forwarded,
+        Forwarded { expected, write, reads_log, is_held, answered }: Forwarded,
         Frame { bytes, memory }: Frame,
     ) -> Result<(), Closed> {
         let (instance, term) = (self.link.instance, self.link.route.0.term());
@@ -147,19 +148,9 @@ impl<'a> Responses<'a> {
             reply
         };
         if let Some((pass, in_flight)) = write {
-            let decide = move |gate: &Gate, now| {
-                Some(gate.acknowledgement(pass, now)).filter(|verdict| *verdict != Acknowledgement::Later)
-            };
-            // The write counts until its verdict, because the switch could otherwise end in between.
-            let verdict = decide(&instance.traffic.gate(), instance.traffic.now());
-            drop(in_flight);
-            let verdict = match verdict {
-                Some(verdict) => verdict,
-                None => Box::pin(self.wait_at_gate(decide)).await?,
-            };
-            if verdict == Acknowledgement::Never {
-                return Err(Closed::by_switch());
-            }
+            self.await_verdict(Some(in_flight), move |gate, now| gate.acknowledgement(pass, now)).await?;
+        } else if reads_log {
+            self.await_verdict(None, move |gate, now| gate.delivery(term, now)).await?;
         }
         if is_held && reply.has_ended_transaction {
             Box::pin(self.wait_at_gate(|gate, _| gate.lets_transactions_begin(term).then_some(()))).await?;
@@ -173,6 +164,26 @@ impl<'a> Responses<'a> {
         }
         resume(answered);
         Ok(())
+    }
+
+    /// Returns when the response may reach the client, and fails if it never may.
+    async fn await_verdict(
+        &mut self,
+        write: Option<InFlight>,
+        judge: impl Fn(&Gate, Now) -> Acknowledgement,
+    ) -> Result<(), Closed> {
+        let traffic = &self.link.instance.traffic;
+        let decide = move |gate: &Gate, now| {
+            Some(judge(gate, now)).filter(|verdict| *verdict != Acknowledgement::Later)
+        };
+        // A write counts until its first verdict, because the switch could otherwise end in between.
+        let verdict = decide(&traffic.gate(), traffic.now());
+        drop(write);
+        let verdict = match verdict {
+            Some(verdict) => verdict,
+            None => Box::pin(self.wait_at_gate(decide)).await?,
+        };
+        if verdict == Acknowledgement::Never { Err(Closed::by_switch()) } else { Ok(()) }
     }
 
     async fn wait_at_gate<T>(&mut self, decide: impl FnMut(&Gate, Now) -> Option<T>) -> Result<T, Closed> {
