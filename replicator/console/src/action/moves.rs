@@ -134,7 +134,7 @@ fn fields(to: &str, accepts_loss: bool) -> Vec<Field> {
     let choices = Kind::Choice(&[
         ("drop", "Drop them: they are not copied"),
         ("export", "Export them to a topic of their own"),
-        ("replay", "Replay them: append them after the newer records"),
+        ("replay", "Replay them: append them after the newer records (not with equal offsets)"),
     ]);
     let hint = "An earlier unplanned move may have left such records. If it has, you must choose.";
     vec![

@@ -90,7 +90,7 @@ function outcome({ kind, refused }, { from, to, losses }, isPartial) {
   if (kind === 'failover') {
     const lost = losses.join(', and ') || 'an unknown number of records';
     const scope = isPartial ? ' This figure includes the topics that stay.' : '';
-    const note = `If ${from} returns with records that ${to} lacks, you can replay or export them when you move back.${scope}`;
+    const note = `If ${from} returns with records that ${to} lacks, you decide what becomes of them when you move back.${scope}`;
     return [element('div', { className: 'outcome bad' }, element('strong', {}, `This move would lose ${lost}.`), element('p', {}, note))];
   }
   const text = kind === 'reverse' ? `Clients stay at ${to}.` : `This is a planned move: no record that ${from} has accepted is lost.`;

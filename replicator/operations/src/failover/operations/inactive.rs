@@ -2,10 +2,11 @@
 
 use strait_failover::absence::Absence;
 use strait_failover::operation::{OperationKind, Side};
-use strait_replicator_flow::configuration::{Flow, Offsets};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::Inactive;
 
 use super::FailoverOperations;
+use super::waiting::have_equal_offsets;
 use crate::failover::reports::REPORT;
 
 impl FailoverOperations {
@@ -24,7 +25,7 @@ impl FailoverOperations {
             context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
                 && !self.coverage.has_gap(context, flow);
         absence.unsent_records = context.control.role(&id).unsent_records;
-        absence.keeps_offsets = flow.offsets == Offsets::Same;
+        absence.keeps_offsets = absence.unsent_records > Some(0) && have_equal_offsets(context, flow);
         question(&absence)
     }
 

@@ -136,7 +136,7 @@ impl FailoverOperations {
             (Objection::CannotCopyBack, _) => format!(
                 "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"
             ),
-            (Objection::Unsent(records), _) => undecided(records, to, inbound),
+            (Objection::Unsent(records), _) => undecided(&self.context, records, inbound),
         }
     }
 

@@ -24,6 +24,7 @@ use super::waiting::last_finished;
 use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
+use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
 
 /// Asks that a running operation is aborted.
@@ -128,7 +129,7 @@ impl Asked {
         Ok(())
     }
 
-    fn explain(&self, refusal: Refusal, flow: &Flow) -> OperationError {
+    fn explain(&self, refusal: Refusal, flow: &Flow, context: &FailoverContext) -> OperationError {
         let (Flow { source, target, .. }, reverse) = (flow, flow.reversed().id());
         match refusal {
             Refusal::SecondCluster(Elsewhere { topic, cluster, are_failing_back: true, .. }) => OperationError::Undecided(format!(
@@ -160,7 +161,7 @@ impl Asked {
                 "some records exist only at {target}, and the report that lists them is missing or damaged, so Strait cannot drop or \
                  export them; add `--unsent replay` to copy them"
             )),
-            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(records, target, flow)),
+            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(context, records, flow)),
         }
     }
 }
@@ -371,7 +372,8 @@ impl FailoverOperations {
             .reverse_of(&with_moved_topics(flow.clone()), copied)
             .map_err(OperationError::Target)?;
         let admission = self.admission(flow, &scoped, &reverse, copied).await?;
-        let unsent = admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow))?;
+        let unsent =
+            admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow, &self.context))?;
         if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
             self.check_readiness(&judged, asked.is_drill).await?;
         }

@@ -10,7 +10,7 @@ use strait_failover::report::{Findings, Report, UnsentPartition};
 use strait_failover::settlement::choices_after_drop;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::selection::TopicFilter;
-use strait_replicator_flow::configuration::{Flow, Offsets};
+use strait_replicator_flow::configuration::Flow;
 
 use super::outcome::NotDone;
 use super::progress::{Leg, remote_set};
@@ -109,10 +109,22 @@ pub(super) fn counted_in(context: &FailoverContext, flow: &str, patterns: &[Stri
     Some(unsent.iter().filter(|one| filter.includes(&one.topic)).map(|one| one.records).sum())
 }
 
-/// The refusal of a move without `--unsent`.
-pub(super) fn undecided(records: u64, cluster: &str, flow: &Flow) -> String {
-    let choices = choices_after_drop(flow.offsets == Offsets::Same);
-    format!("{records} records exist only at {cluster}; add `--unsent drop`{choices}")
+/// Whether unsent records at a flow's source are in topics with equal offsets, which rules out a replay. Before they are counted, it
+/// is enough that they could be.
+pub(super) fn have_equal_offsets(context: &FailoverContext, flow: &Flow) -> bool {
+    flow.may_keep_offsets() && {
+        let unsent = counted(context, &flow.id());
+        unsent.is_empty() || unsent.iter().any(|one| flow.keeps_offsets(&one.topic))
+    }
+}
+
+/// The refusal of a move along `inbound` without `--unsent`.
+pub(super) fn undecided(context: &FailoverContext, records: u64, inbound: &Flow) -> String {
+    let outbound = context.applied_flow(&inbound.reversed().id());
+    let choices = choices_after_drop(
+        outbound.map_or(inbound.may_keep_offsets(), |flow| have_equal_offsets(context, &flow)),
+    );
+    format!("{records} records exist only at {}; add `--unsent drop`{choices}", inbound.target)
 }
 
 /// The unsent records at the side to which an operation moves clients. A failback has counted them itself.
