@@ -174,9 +174,10 @@ async fn translate_offsets(
         of_topic.entry(place.partition).or_default().push(place.offset.max(0));
     }
     let mut answers = match stored {
-        Some(stored) => {
-            stored.translate(direction, &questions).await.map_err(|error| failed(error.to_string()))?
-        }
+        Some(stored) => stored
+            .translate_for_consumers(direction, &questions)
+            .await
+            .map_err(|error| failed(error.to_string()))?,
         None => handle()?
             .translator
             .translate(direction, questions)

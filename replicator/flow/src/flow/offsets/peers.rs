@@ -63,6 +63,15 @@ pub struct CopiedPartition {
     pub refill: Range<i64>,
 }
 
+/// Whether answers may name offsets of copies that the target has lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LostCopies {
+    /// For the search for damage, which needs to know where they were.
+    Included,
+    /// For consumers, which would skip the records that take these offsets next.
+    LeftOut,
+}
+
 /// Which copied record is sought near an offset of the target.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::flow) enum Sought {
@@ -200,19 +209,11 @@ impl PeerOffsets {
 
     /// One answer for each offset. What the target can't tell is not translated.
     pub(in crate::flow) async fn answers(&self, direction: Direction, asked: &[Asked]) -> Vec<Vec<Answer>> {
-        let mut known = self.known.lock().await;
-        if let Err(error) = self.follow(&mut known).await {
+        self.stored_answers(direction, asked, LostCopies::LeftOut).await.unwrap_or_else(|error| {
             warn!(flow = %self.shard, %error, "failed to read the replication positions of other workers from the target, so this worker \
                 can't translate consumer offsets for those workers' partitions");
-            return asked.iter().map(|(_, offsets)| not_copied(offsets)).collect();
-        }
-        let found =
-            self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await;
-        let limited = asked.iter().zip(found).map(|((name, _), answers)| {
-            let kept_end = self.position(&known.view.state, name).and_then(StoredPosition::lost_at_target);
-            answers.into_iter().map(|answer| answer.within(direction, kept_end)).collect()
-        });
-        limited.collect()
+            asked.iter().map(|(_, offsets)| not_copied(offsets)).collect()
+        })
     }
 
     /// As `answers`, but a state topic that cannot be read is an error.
@@ -220,10 +221,18 @@ impl PeerOffsets {
         &self,
         direction: Direction,
         asked: &[Asked],
+        lost: LostCopies,
     ) -> Result<Vec<Vec<Answer>>, StateError> {
         let mut known = self.known.lock().await;
         self.follow(&mut known).await?;
-        Ok(self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await)
+        let found =
+            self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await;
+        let limited = asked.iter().zip(found).map(|((name, _), answers)| {
+            let position = self.position(&known.view.state, name).filter(|_| lost == LostCopies::LeftOut);
+            let kept_end = position.and_then(StoredPosition::lost_at_target);
+            answers.into_iter().map(|answer| answer.within(direction, kept_end)).collect()
+        });
+        Ok(limited.collect())
     }
 
     /// For offsets of the target where at the source the next record is that was copied; behind the copy there is none. If the target is not

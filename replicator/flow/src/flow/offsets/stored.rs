@@ -8,7 +8,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 
 use super::chunk_cache::ChunkCache;
 use super::chunk_topic::ChunkTopic;
-use super::peers::{CopiedPartition, PeerOffsets, Sought};
+use super::peers::{CopiedPartition, LostCopies, PeerOffsets, Sought};
 use super::question::{Direction, InTurn, in_turn, questions};
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
@@ -75,7 +75,7 @@ impl StoredOffsets {
 
     /// Reads the state topic now, so that the next question has little left to read.
     pub async fn catch_up(&self) -> Result<(), StateError> {
-        self.maps.stored_answers(Direction::ToTarget, &[]).await.map(drop)
+        self.maps.stored_answers(Direction::ToTarget, &[], LostCopies::Included).await.map(drop)
     }
 
     /// The same maps for many small questions: the target is asked only if the last read is more than a few seconds old.
@@ -94,9 +94,27 @@ impl StoredOffsets {
         direction: Direction,
         offsets: &ByPartition<Vec<i64>>,
     ) -> Result<InTurn, StateError> {
+        self.translate_with(direction, offsets, LostCopies::Included).await
+    }
+
+    /// The same, but no answer lies beyond the copies that the target still has.
+    pub async fn translate_for_consumers(
+        &self,
+        direction: Direction,
+        offsets: &ByPartition<Vec<i64>>,
+    ) -> Result<InTurn, StateError> {
+        self.translate_with(direction, offsets, LostCopies::LeftOut).await
+    }
+
+    async fn translate_with(
+        &self,
+        direction: Direction,
+        offsets: &ByPartition<Vec<i64>>,
+        lost: LostCopies,
+    ) -> Result<InTurn, StateError> {
         let mut translated = ByPartition::new();
         for asked in questions(offsets) {
-            let answers = self.maps.stored_answers(direction, &asked).await?;
+            let answers = self.maps.stored_answers(direction, &asked, lost).await?;
             self.chunks.finish_all(direction, asked, answers, &mut translated).await;
         }
         Ok(in_turn(translated))

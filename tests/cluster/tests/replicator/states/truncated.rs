@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
@@ -44,6 +45,15 @@ pub(crate) fn at_the_target(bridge: &Bridge) {
     assert!(detail.contains("target"), "{detail}");
     assert_names(&detail, &[100, 149]);
     assert_target(bridge, &mut strait, name, &expected("old", 0..100));
+
+    // A paused flow answers from its stored map, which still has the lost copies.
+    let flow = format!("/v1/flows/{FLOW}");
+    strait.change("POST", &format!("{flow}/pause"), &json!({})).expect("paused");
+    strait.wait_answer(&flow, |flow| flow["state"] == "paused").expect("paused");
+    let asked = json!({ "offsets": [{ "topic": name, "partition": 0, "offset": 120 }] });
+    let answer = strait.change("POST", &format!("{flow}/offsets:translate"), &asked).expect("translated");
+    strait.change("POST", &format!("{flow}/resume"), &json!({})).expect("resumed");
+    assert_eq!(answer["offsets"][0]["target_offset"], 100, "{answer}");
 }
 
 /// Positions went back with the records, so that nothing is missing; what the data folder knows is not believed.
