@@ -72,7 +72,9 @@ impl Events {
             loop {
                 match changes.recv().await {
                     Ok(change) => published.publish("change", &change),
-                    Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Lagged(events)) => {
+                        published.publish("missed", &json!({ "events": events }))
+                    }
                     Err(RecvError::Closed) => return,
                 }
             }
