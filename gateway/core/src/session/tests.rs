@@ -3,7 +3,7 @@
 // Frames with random damage.
 mod fuzz;
 
-use strait_failover::gateways::{Arrival, CarriedTransaction, Directive, Term};
+use strait_failover::gateways::{Arrival, CarriedTransaction, Directive, LastBatch, Term};
 use strait_wire::batch::{BatchBuilder, BatchHeader, ClosedBatch, Compression, Stamp};
 use strait_wire::codec::{
     Decoder, Message, Request, decode_request_header, request_frame, response_body, response_frame,
@@ -51,7 +51,7 @@ fn session() -> Session {
     let mut carried = CarriedTransaction::default();
     (carried.shown, carried.real, carried.last_committed) = ((7, 3), (50, 0), Some(true));
     carried.ended_with = (7, 2);
-    arrival.note_sequence(Term::FIRST, (8, 0), &(orders.clone(), 0), 39);
+    arrival.note_last_batch(Term::FIRST, (8, 0), &(orders.clone(), 0), LastBatch::new(39, 1_000));
     carried.sequences.insert(orders, [(0, 10)].into());
     arrival.transactions.insert("payments".to_owned(), carried);
     let seats = arrival.carry_members("billing", 9, [("member".to_owned(), "seat".to_owned())].into());
@@ -564,6 +564,38 @@ fn after_a_planned_switch_a_producer_continues_with_exactly_its_next_batch() {
     assert_eq!(send(41, 0, false), (1, Some((SHOWN_ID, ErrorCode::NOT_LEADER_OR_FOLLOWER))));
     assert_eq!(send(41, 0, true), (1, None));
     assert_eq!(send(41, SEQUENCES_MS, false), (0, None));
+}
+
+#[test]
+fn after_a_planned_switch_no_new_record_is_acknowledged_as_a_duplicate() {
+    let (duplicate, refused) =
+        (ErrorCode::DUPLICATE_SEQUENCE_NUMBER, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    // The last batch at the old cluster ends with the sequence 39, and has the timestamp 1,000.
+    for (base_sequence, records, timestamp, expected) in [
+        (38, 2, 1_000, duplicate),
+        (38, 3, 1_000, refused),
+        (30, 2, 2_000, duplicate),
+        (0, 2, 1_000, duplicate),
+        (0, 2, 1_001, refused),
+        (0, 40, 1_001, duplicate),
+    ] {
+        let mut builder = BatchBuilder::new(Compression::None, timestamp);
+        for _ in 0..records {
+            builder.push(timestamp, None, None, &[]);
+        }
+        let stamp = Stamp { producer_id: 8, producer_epoch: 0, base_sequence, transactional: false };
+        let (mut session, mut request) = (session(), produce(None, (8, 0), base_sequence));
+        request.topic_data[0].partition_data[0].records =
+            Some(RecordData::single(builder.finish(stamp, 0).expect("a batch").bytes().clone()));
+        let incoming = session.read(frame_of(&request, 13)).expect("a request");
+        assert!(session.on_arrival(&incoming, 0).expect("a request").is_empty());
+        let sent = exchange(&mut session, &request, 13, &ProduceResponse::default());
+        assert_eq!(
+            ErrorCode(sent.response.responses[0].partition_responses[0].error_code),
+            expected,
+            "{records} records from {base_sequence} at {timestamp}"
+        );
+    }
 }
 
 #[test]

@@ -3,13 +3,15 @@
 //! A broker that does not know a producer accepts any sequence, so the gateway keeps the order of a producer from an earlier term itself:
 //!
 //! - Its first batch goes alone, and a refusal ends the connection. Otherwise the broker could accept the second instead.
-//! - After a planned switch, a batch that the old cluster had written is answered as a duplicate.
+//! - After a planned switch, a batch that the old cluster had written is answered as a duplicate. Clients take that for an
+//!   acknowledgement, so an earlier sequence with new records is refused instead, as the old cluster would have refused it.
 //! - A batch that is ahead of the next one is refused until the broker knows the producer.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use strait_failover::gateways::{Term, Used};
+use strait_failover::gateways::{LastBatch, Term, Used};
 use strait_wire::batch::{BatchHeader, ClosedBatch};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -84,6 +86,8 @@ fn batch_of(partition: &PartitionProduceData) -> Option<ClosedBatch> {
 enum Order {
     NextOrUnknown,
     Written,
+    /// It reuses sequences for records that were not written.
+    Reused,
     Ahead(EarlyBatch),
 }
 
@@ -93,17 +97,28 @@ fn order_of(header: &BatchHeader, (topic, partition): (&TopicProduceData, i32), 
     let name = route.topic_name(&topic.name, topic.topic_id);
     let last = route
         .arrival
-        .last_sequence(shown, name, partition)
+        .last_batch(shown, name, partition)
         .filter(|_| session.overtaking.is_some() && !header.attributes.is_transactional());
-    match last.map(|last| last.wrapping_sub(header.base_sequence) & i32::MAX) {
-        None | Some(i32::MAX) => Order::NextOrUnknown,
-        Some(..LONGEST_RETRY) => Order::Written,
-        Some(_) => Order::Ahead(EarlyBatch {
+    let Some(last) = last else { return Order::NextOrUnknown };
+    match last.sequence.wrapping_sub(header.base_sequence) & i32::MAX {
+        i32::MAX => Order::NextOrUnknown,
+        behind @ ..LONGEST_RETRY => match behind.cmp(&header.last_offset_delta) {
+            Ordering::Less => Order::Reused,
+            Ordering::Greater if has_no_sequence(header, last) => Order::Reused,
+            Ordering::Equal | Ordering::Greater => Order::Written,
+        },
+        _ => Order::Ahead(EarlyBatch {
             topic: name.into(),
             partition,
             producer_id: route.term.real_producer(shown.0),
         }),
     }
+}
+
+/// sarama 1.45 gives the sequence 0 to the records that it gets during a retry. Only their timestamps tell them from a producer's
+/// first batch. Other sequences are trusted, because applications may set timestamps in any order.
+fn has_no_sequence(header: &BatchHeader, last: LastBatch) -> bool {
+    header.base_sequence == 0 && header.base_timestamp.max(header.max_timestamp) > last.timestamp
 }
 
 /// The batches of a request that are ahead, from producers of which this connection does not know that the broker has accepted any.
@@ -159,6 +174,7 @@ fn translate_topic(
             (Standing::Left, Some(_)) => Err(*found.refusal.insert(ErrorCode::UNKNOWN_PRODUCER_ID)),
             (Standing::Left, None) => match order_of(header, (topic, partition.index), session) {
                 Order::Written => Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER),
+                Order::Reused => Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
                 Order::Ahead(early)
                     if session.overtaking.as_ref().is_some_and(|all| all.contains(&early)) =>
                 {

@@ -12,8 +12,8 @@ use crate::Offsets;
 /// A consumer that has been idle across more failovers than this is not told of the earlier ones.
 const REMEMBERED_FAILOVERS: usize = 2;
 
-/// By the producer id that clients have: the epoch and the last sequence that the old cluster has written.
-type LastSequences = BTreeMap<i64, (i16, i32)>;
+/// By the producer id that clients have: the epoch, the last sequence and the timestamp of the last batch that the old cluster has written.
+type LastBatches = BTreeMap<i64, (i16, i32, i64)>;
 
 /// The start of one term.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Arrival {
     /// The last term at whose end no clients were carried across. Their ids may have stayed unused ever since.
     pub last_uncarried: Option<Term>,
     /// By topic and partition.
-    sequences: BTreeMap<String, BTreeMap<i32, LastSequences>>,
+    sequences: BTreeMap<String, BTreeMap<i32, LastBatches>>,
     /// When those were read.
     pub sequences_at_ms: i64,
     /// By transactional id.
@@ -67,6 +67,22 @@ pub struct Cuts {
 
 /// A producer id and its epoch.
 pub type Producer = (i64, i16);
+
+/// The last batch that a producer has written to a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LastBatch {
+    /// The sequence of its last record.
+    pub sequence: i32,
+    /// Its latest timestamp.
+    pub timestamp: i64,
+}
+
+impl LastBatch {
+    pub fn new(sequence: i32, timestamp: i64) -> Self {
+        Self { sequence, timestamp }
+    }
+}
 
 /// A transactional producer that continues at the new cluster without knowing it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,13 +127,13 @@ impl Arrival {
         }
     }
 
-    /// Notes the last sequence that a producer has written at the cluster of the `term` that ends.
-    pub fn note_sequence(
+    /// Notes the last batch that a producer has written at the cluster of the `term` that ends.
+    pub fn note_last_batch(
         &mut self,
         term: Term,
         (id, epoch): Producer,
         (topic, partition): &crate::Place,
-        last: i32,
+        last: LastBatch,
     ) {
         if let Some(shown) = term.producer_behind(id) {
             self.sequences
@@ -125,14 +141,14 @@ impl Arrival {
                 .or_default()
                 .entry(*partition)
                 .or_default()
-                .insert(shown, (epoch, last));
+                .insert(shown, (epoch, last.sequence, last.timestamp));
         }
     }
 
-    /// That sequence for a client's producer, if it is known.
-    pub fn last_sequence(&self, (id, epoch): Producer, topic: &str, partition: i32) -> Option<i32> {
-        let (written_in, last) = self.sequences.get(topic)?.get(&partition)?.get(&id)?;
-        (*written_in == epoch).then_some(*last)
+    /// That batch for a client's producer, if it is known.
+    pub fn last_batch(&self, (id, epoch): Producer, topic: &str, partition: i32) -> Option<LastBatch> {
+        let (written_in, sequence, timestamp) = *self.sequences.get(topic)?.get(&partition)?.get(&id)?;
+        (written_in == epoch).then_some(LastBatch { sequence, timestamp })
     }
 
     /// Notes that a failover ends the term `after` where the copies of the partitions end.

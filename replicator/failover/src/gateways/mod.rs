@@ -16,7 +16,7 @@ mod records;
 // What the clients of a gateway use.
 mod usage;
 
-pub use arrival::{Arrival, CarriedTransaction, Cuts, Producer, Seats, TopicIds};
+pub use arrival::{Arrival, CarriedTransaction, Cuts, LastBatch, Producer, Seats, TopicIds};
 pub use attendance::Attendance;
 pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
 pub use presence::Presence;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::{ClientError, Cluster, ErrorCode, TransactionCoordinator, TransactionDescription};
-use strait_failover::gateways::{Arrival, Producer, Term, Usage};
+use strait_failover::gateways::{Arrival, LastBatch, Producer, Term, Usage};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
@@ -15,7 +15,7 @@ use crate::failover::operations::progress::{Place, places_of};
 
 /// The number of transactional ids that are asked about at a time.
 const AT_ONCE: usize = 64;
-/// Clients wait while these are stored and read, and each takes about 30 bytes.
+/// Clients wait while these are stored and read, and each takes about 45 bytes.
 const MOST_SEQUENCES: usize = 50_000;
 /// The states in which a transactional id has no open transaction, and all its markers are written.
 const ENDED: [&str; 4] = ["Empty", "CompleteCommit", "CompleteAbort", "Dead"];
@@ -83,14 +83,14 @@ pub(super) async fn carry(
     let failed =
         |id: &str, error: ClientError| format!("failed to carry the transactional id {id} across: {error}");
     let described = async { describe_all(old, usage).await.map_err(|(id, error)| failed(&id, error)) };
-    let (described, sequences) = tokio::try_join!(described, last_sequences(old, flow))?;
+    let (described, sequences) = tokio::try_join!(described, last_batches(old, flow))?;
     // Short-lived producers can leave very many ids behind. Those that were issued last are the most likely to be running.
     let all = sequences
         .iter()
         .rev()
         .flat_map(|(producer, places)| places.iter().map(move |(place, last)| (*producer, place, *last)));
     all.take(MOST_SEQUENCES)
-        .for_each(|(producer, place, last)| arrival.note_sequence(term, producer, place, last));
+        .for_each(|(producer, place, last)| arrival.note_last_batch(term, producer, place, last));
     arrival.sequences_at_ms = unix_ms();
     let sequences = &sequences;
     let carried = described.into_iter().map(
@@ -104,7 +104,8 @@ pub(super) async fn carry(
             let last_committed = ["CompleteAbort", "CompleteCommit"]
                 .contains(&state.as_str())
                 .then(|| state == "CompleteCommit");
-            let used = sequences.get(&old).into_iter().flatten().cloned();
+            let used =
+                sequences.get(&old).into_iter().flatten().map(|(place, last)| (place.clone(), last.sequence));
             Ok::<_, String>(
                 before
                     .carry_transaction((&id, term), (old, real), last_committed, used)
@@ -117,12 +118,12 @@ pub(super) async fn carry(
     Ok(())
 }
 
-/// The last sequence of each producer in each partition that the flow copies. A producer may have been idle for longer than the gateway
+/// The last batch of each producer in each partition that the flow copies. A producer may have been idle for longer than the gateway
 /// remembers its topics.
-async fn last_sequences(
+async fn last_batches(
     cluster: &Cluster,
     flow: &Flow,
-) -> Result<BTreeMap<Producer, Vec<(Place, i32)>>, String> {
+) -> Result<BTreeMap<Producer, Vec<(Place, LastBatch)>>, String> {
     let metadata = cluster.refresh(None).await.map_err(|error| error.to_string())?;
     let unfit = unfit_topics(flow, metadata.topics.keys());
     let topics = Vec::from_iter(metadata.topics.keys().filter(|topic| !unfit.contains_key(*topic)).cloned());
@@ -137,7 +138,8 @@ async fn last_sequences(
         })?;
         for one in producers.into_iter().filter(|one| one.last_sequence >= 0) {
             let Ok(epoch) = i16::try_from(one.producer_epoch) else { continue };
-            sequences.entry((one.producer_id, epoch)).or_default().push((place.clone(), one.last_sequence));
+            let last = LastBatch::new(one.last_sequence, one.last_timestamp);
+            sequences.entry((one.producer_id, epoch)).or_default().push((place.clone(), last));
         }
     }
     Ok(sequences)
