@@ -68,8 +68,8 @@ impl<'a> Standing<'a> {
     }
 }
 
-/// The errors of a request that has PRODUCER_FENCED from this version on. After UNKNOWN_PRODUCER_ID every library aborts its
-/// transaction and continues.
+/// The errors of a request that has PRODUCER_FENCED from this version on. After UNKNOWN_PRODUCER_ID most libraries abort their
+/// transaction and ask for new ids. kafka-python keeps its ids, whatever error AddPartitionsToTxn gets.
 fn errors(incoming: &Incoming, fenced_from: i16) -> (ErrorCode, ErrorCode) {
     let fenced = if incoming.version() >= fenced_from {
         ErrorCode::PRODUCER_FENCED
