@@ -22,11 +22,11 @@ mod names;
 mod pattern_budget;
 // Where flows take the records of a topic.
 mod routes;
+// How many shards a flow has.
+mod shards;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-
-use strait_replicator_core::shares::{FIRST_SHARD_COUNT, Part};
 
 use key::keys;
 
@@ -119,16 +119,6 @@ pub struct Problem {
 }
 
 impl Configuration {
-    /// What of a flow is run on its own: all of it, or its shards.
-    pub fn parts(&self, flow: &Flow) -> Vec<Part> {
-        let count = match (flow.shares, self.worker_group.is_empty()) {
-            (0 | 1, true) => return vec![Part::whole(&flow.id())],
-            (0, false) => FIRST_SHARD_COUNT,
-            (count, _) => count,
-        };
-        Part::shares(&flow.id(), count).collect()
-    }
-
     /// The site of the cluster with this alias.
     pub fn site_of<'a>(&'a self, alias: &'a str) -> &'a str {
         self.clusters
@@ -179,7 +169,9 @@ impl Configuration {
 
     /// What is allowed, but may not be meant.
     pub fn warnings(&self) -> Vec<String> {
-        names::shared_topics(self)
+        let mut warnings = names::shared_topics(self);
+        warnings.extend(self.flows.iter().filter_map(|flow| self.excess_shards(flow)));
+        warnings
     }
 
     fn problem_of_site(&self) -> Option<Problem> {

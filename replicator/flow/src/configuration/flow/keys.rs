@@ -264,7 +264,8 @@ keys! {
 
         "Throughput" {
             /// Number of shards into which the flow's partitions are divided. 0 means 1, or with `worker_group` at least 12 and
-            /// two for each worker. Each shard gets an equal part of `rate_limit_bytes`. All workers must use the same number.
+            /// two for each worker. Without `worker_group`, a flow gets at most 128. Each shard gets an equal part of
+            /// `rate_limit_bytes`. All workers must use the same number.
             shares as "shards": u16 = 0, former: Some("shares"), range: 0..=MOST_SHARES as i64,
                 allowed: "0 to 1000; 0: 12 with `worker_group`, 1 without", example: "24";
             /// Maximum bytes per second that the flow reads; 0 means no limit.

@@ -20,7 +20,7 @@ pub enum ResetTo {
 }
 
 impl Control {
-    /// Adds which topics a change takes in or leaves out, and the warnings about them, if the source answers.
+    /// Adds the warnings about a change, and which topics it takes in or leaves out if the source answers.
     pub(in crate::control) async fn add_topics(
         &self,
         configuration: &Configuration,
@@ -28,6 +28,7 @@ impl Control {
         (before, after): (Option<&Flow>, Option<&Flow>),
     ) {
         let Some(flow) = before.or(after) else { return };
+        change.warnings.extend(after.and_then(|flow| configuration.excess_shards(flow)));
         let is_about_topics = change.settings.iter().any(|setting| !setting.key.starts_with("rate_limit"));
         if is_about_topics
             && let Ok(source) = self.source(configuration, &change.flow, &flow.source).await
