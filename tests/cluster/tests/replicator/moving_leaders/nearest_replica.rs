@@ -1,6 +1,7 @@
 //! The daemon is in the rack of one of the source's three brokers. Leaders move, and that broker falls behind as a follower and dies.
 //! Bytes are counted on the daemon's lines, so they include everything that it asks the source.
 
+use std::mem;
 use std::process::Command;
 use std::time::Duration;
 
@@ -97,13 +98,17 @@ impl Run {
 
     /// A follower that is out of sync still answers fetches, with an end that stands still.
     fn copy_while_follower_lags(&mut self) {
+        // With acks=all, a leader would append only one batch while it waits for the frozen follower, which would catch up at once.
+        let settings = [("batch.size", "100000"), ("enable.idempotence", "false"), ("acks", "1")];
+        let hasty = Writer::open(&self.east.broker().address(), &settings).expect("a producer");
+        let usual = mem::replace(&mut self.writer, hasty);
         // The throttle applies only to a follower that has already fallen behind.
-
         self.east.throttle_replication("orders", 1);
         self.east.cluster().broker(NEAR).signal("STOP").expect("stopped");
         self.write(ROUND / 5);
         self.await_in_sync(false);
         self.east.cluster().broker(NEAR).signal("CONT").expect("continued");
+        mem::replace(&mut self.writer, usual).flush().expect("acknowledged");
         for _ in 0..3 {
             self.catch_up();
             self.write(ROUND / 25);
