@@ -55,4 +55,12 @@ impl AbortedTransactions {
         }
         Ok(header.attributes.is_transactional() && self.producers.contains(&header.producer_id))
     }
+
+    /// Shows a batch that is left out, and that may be damaged. An unreadable marker ends its producer's aborted transaction, because no
+    /// other marker can follow that transaction's records.
+    pub(super) fn pass_over(&mut self, batch: &ClosedBatch) {
+        if self.covers(batch).is_err() {
+            self.producers.remove(&batch.header().producer_id);
+        }
+    }
 }

@@ -144,6 +144,7 @@ impl Rewriter {
     fn reason_to_skip(&mut self, batch: &ClosedBatch, position: i64) -> Result<Option<SkipReason>, Poison> {
         let header = batch.header();
         if self.left_out.covers(header.base_offset, header.last_offset()) {
+            self.aborted.pass_over(batch);
             return Ok(Some(SkipReason::Refused));
         }
         batch.verify_crc().map_err(|source| Poison::CorruptBatch {

@@ -405,6 +405,19 @@ fn aborted_transactions_are_left_out() {
 }
 
 #[test]
+fn a_marker_in_a_range_that_is_left_out_ends_its_transaction() {
+    let data = |range| Source::of(range).bits(TRANSACTIONAL).producer(1).batch();
+    let mut rewriter = Rewriter::new(rules());
+    rewriter.left_out().add(0, 5);
+    rewriter.begin_fetch(AbortedTransactions::new([(1, 0)]));
+    let mut out = Vec::new();
+    for batch in [data(0..5), marker(5, 1, ABORT), data(6..8)] {
+        rewriter.rewrite(Entry::Closed(batch), 0, &mut out).expect("rewritten");
+    }
+    assert_eq!(source_offsets(out.last().expect("the committed batch")), [6, 7]);
+}
+
+#[test]
 fn an_empty_marker_ends_no_transaction() {
     let empty = Source::of([]).range(5, 6).bits(TRANSACTIONAL | CONTROL).producer(1).batch();
     let more = Source::of(6..8).bits(TRANSACTIONAL).producer(1).batch();
