@@ -33,6 +33,7 @@ struct Run<'a> {
     east: Site,
     west: Site,
     remote: String,
+    moves_all_topics: bool,
     /// Every value of `orders` that a cluster has acknowledged.
     acknowledged: Values,
     /// Those that the source had not handed over when it failed.
@@ -49,6 +50,7 @@ pub(super) fn run(scenario: &Scenario, release: Release) -> Result<()> {
         east: east?,
         west: west?,
         remote: scenario.remote(ORDERS),
+        moves_all_topics: scenario.moves_all_topics,
         acknowledged: Values::new(),
         unsent: Values::new(),
         world: World::enter(),
@@ -143,7 +145,7 @@ impl Run<'_> {
         if verb == "failback" {
             options["unsent"] = json!(self.scenario.unsent);
         }
-        if !self.scenario.moves_all_topics && verb != "reverse" {
+        if !self.moves_all_topics && verb != "reverse" {
             options["topics"] = json!([ORDERS]);
         }
         options
@@ -254,7 +256,7 @@ impl Run<'_> {
         self.acknowledged.extend(values);
         self.group.leave();
         self.group.read(&self.west, &self.remote, false)?;
-        if promote.is_some() && !self.scenario.moves_all_topics {
+        if promote.is_some() && !self.moves_all_topics {
             let values = &self.east.values(OTHER)? | &self.east.write(OTHER, "y", 4, false)?;
             await_values(&self.west, &self.scenario.remote(OTHER), &values)
                 .context("the rest of the flow has stopped")?;
@@ -277,7 +279,8 @@ impl Run<'_> {
             _ => kafka.restart()?,
         }
         match (self.scenario.disaster, self.scenario.authorizer) {
-            (Disaster::Rebuilt, _) => {}
+            (Disaster::Rebuilt, _) if self.moves_all_topics => {}
+            (Disaster::Rebuilt, _) => self.fail_over_other_topics()?,
             (_, Authorizer::None) => {
                 // Nothing keeps a stray producer out, so there has to be an alert. After a lost tail it reuses offsets.
                 let stray = self.write_at_east("stray", 4)?;
@@ -296,6 +299,18 @@ impl Run<'_> {
         let kept = &self.unsent & &self.east.values(ORDERS)?;
         ensure!(unsent_in(&report) == kept.len() as u64, "the source has kept {kept:?}: {report:#}");
         Ok(())
+    }
+
+    /// A rebuilt source has also lost the topics that stayed. Strait refills nothing until they have failed over too.
+    fn fail_over_other_topics(&mut self) -> Result<()> {
+        let refusal =
+            self.operate(FLOW, "reverse").err().context("the reverse has left a lost topic behind")?;
+        ensure!(
+            format!("{refusal:#}").contains("has also lost the topics whose clients have not moved"),
+            refusal
+        );
+        self.moves_all_topics = true;
+        self.operate(FLOW, "failover").map(drop)
     }
 
     /// The target dies once everything has returned. Clients fail over to the source, and the target is repaired.
