@@ -221,11 +221,28 @@ impl Coordinator {
     }
 
     async fn send<R: Call>(&self, request: &R, highest: i16) -> Result<R::Response, ClientError> {
-        let connection = self.cluster.connection_to(self.node().await?).await?;
-        Ok(connection.call_up_to(request, highest).await?)
+        Ok(self.connection().await?.call_up_to(request, highest).await?)
     }
 
-    pub(crate) async fn node(&self) -> Result<i32, ClientError> {
+    /// The shared control connection to the coordinator.
+    pub(crate) async fn connection(&self) -> Result<Connection, ClientError> {
+        self.connect_with(|node| self.cluster.connection_to(node)).await
+    }
+
+    /// The connection that `open` returns for the coordinator's broker id. If that broker cannot be reached or has left the cluster,
+    /// the next call looks the coordinator up again.
+    pub(crate) async fn connect_with<F: Future<Output = Result<Connection, ClientError>>>(
+        &self,
+        open: impl FnOnce(i32) -> F,
+    ) -> Result<Connection, ClientError> {
+        let opened = open(self.node().await?).await;
+        if opened.is_err() {
+            self.forget().await;
+        }
+        opened
+    }
+
+    async fn node(&self) -> Result<i32, ClientError> {
         let mut node = self.node.lock().await;
         match *node {
             Some(known) => Ok(known),

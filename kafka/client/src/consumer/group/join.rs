@@ -83,7 +83,7 @@ pub(crate) async fn join(group: Arc<Group>, context: JoinContext) -> Result<Join
 
 impl Group {
     async fn try_join(&self, context: &JoinContext) -> Result<JoinResult, JoinError> {
-        let connection = self.open_join_connection().await?;
+        let connection = self.coordinator.connect_with(|node| self.open_join_connection(node)).await?;
         let joined = self.call(&connection, &self.join_request(context)?).await?;
         self.check(ErrorCode(joined.error_code), &joined.member_id).await?;
         let strategy = joined.protocol_name.as_deref().and_then(Strategy::named);
@@ -202,8 +202,7 @@ impl Group {
         Ok(response?)
     }
 
-    async fn open_join_connection(&self) -> Result<Connection, ClientError> {
-        let node = self.coordinator.node().await?;
+    async fn open_join_connection(&self, node: i32) -> Result<Connection, ClientError> {
         let mut current = self.join_connection.lock().await;
         if let Some((_, open)) = current.as_ref().filter(|(id, open)| *id == node && !open.is_closed()) {
             return Ok(open.clone());
@@ -213,12 +212,8 @@ impl Group {
         let known = self.cluster.config();
         let longest = Duration::from_millis(self.config.max_poll_interval_ms.unsigned_abs().into()) + GRACE;
         let request_timeout = known.request_timeout.max(longest);
-        let opened =
-            Connection::open(&ClientConfig { request_timeout, ..known.clone() }, &broker.address()).await;
-        if opened.is_err() {
-            self.coordinator.forget().await;
-        }
-        let connection = opened?;
+        let connection =
+            Connection::open(&ClientConfig { request_timeout, ..known.clone() }, &broker.address()).await?;
         *current = Some((node, connection.clone()));
         Ok(connection)
     }

@@ -196,8 +196,7 @@ impl Group {
     }
 
     async fn send_leave(&self, member_id: String, reason: &str) -> Result<(), ClientError> {
-        let node = self.coordinator.node().await?;
-        let version = self.cluster.connection_to(node).await?.version_of::<LeaveGroupRequest>();
+        let version = self.coordinator.connection().await?.version_of::<LeaveGroupRequest>();
         let version = version.map_err(crate::error::ConnectionError::from)?;
         let identity = MemberIdentity {
             member_id: member_id.clone(),

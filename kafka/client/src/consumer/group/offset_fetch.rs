@@ -28,8 +28,7 @@ impl Group {
         &self,
         partitions: Option<&[TopicPartition]>,
     ) -> Result<Offsets, ConsumerError> {
-        let node = self.coordinator.node().await?;
-        let version = self.cluster.connection_to(node).await?.version_of::<OffsetFetchRequest>();
+        let version = self.coordinator.connection().await?.version_of::<OffsetFetchRequest>();
         let version = version.map_err(ConnectionError::from).map_err(ClientError::from)?.min(NAMES_VERSION);
         let request = self.fetch_request(partitions, version);
         let outcome = self.coordinator.call(&request, version, first_error).await;
