@@ -141,6 +141,8 @@ impl HealthSource {
         facts.idle_patterns =
             idle.iter().map(|one| Finding::new(&one.pattern, one.problem(&flow.source), one.fix())).collect();
         facts.failed_syncs = failed_syncs(status);
+        facts.failing_task =
+            status.failing_tasks.first_key_value().map(|(warning, error)| format!("{warning} ({error})"));
         facts.recent_losses = recent_losses(flow, status, now_ms);
         facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;

@@ -125,6 +125,9 @@ pub struct FlowStatus {
     /// What is wrong with the topics whose clients have moved to the target, while the flow copies the others.
     #[serde(skip)]
     pub moved_topics_problem: Option<String>,
+    /// The background tasks for this flow that have been failing for some time: the warning of each, and its last error.
+    #[serde(skip)]
+    pub failing_tasks: BTreeMap<&'static str, String>,
     /// The first of `errors`.
     pub last_error: Option<String>,
     /// When it was met last, milliseconds since 1970.
@@ -244,6 +247,7 @@ impl DaemonStatus {
             settings: None,
             holds_groups: false,
             moved_topics_problem: None,
+            failing_tasks: BTreeMap::new(),
             last_error: None,
             last_error_at_ms: None,
             errors: Vec::new(),

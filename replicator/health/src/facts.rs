@@ -49,6 +49,8 @@ pub struct FlowFacts {
     pub failed_checks: Option<Vec<Finding>>,
     /// The errors by what is synced, such as `groups` or `acls`.
     pub failed_syncs: BTreeMap<String, String>,
+    /// The warning and the error of a background task that keeps failing.
+    pub failing_task: Option<String>,
     /// The number of ranges that it has lost within [`RECENT_LOSS_MS`], by reason.
     pub recent_losses: BTreeMap<String, usize>,
     pub clients: Clients,

@@ -15,12 +15,13 @@ const OVERDUE_MS: i64 = 60_000;
 
 /// What merely follows from an outage, a pause or a move is left out.
 pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
-    let mut problems = Vec::from_iter(
-        [hop.flow, hop.opposite]
-            .into_iter()
-            .flatten()
-            .flat_map(|flow| losses(flow).chain(idle_patterns(flow))),
-    );
+    let both = [hop.flow, hop.opposite].into_iter().flatten();
+    let mut problems = Vec::from_iter(both.clone().flat_map(|flow| losses(flow).chain(idle_patterns(flow))));
+    let has_outage = facts.is_down(hop.from) || facts.is_down(hop.to);
+    if !has_outage {
+        // A flow that a move has stopped has tasks too, such as keeping its source closed.
+        problems.extend(both.filter_map(failing_task));
+    }
     let Some(flow) = hop.flow.filter(|_| !hop.is_missing()) else { return problems };
     problems.extend(topics(flow));
     let is_moving = flow.operation.as_ref().is_some_and(RunningOperation::moves_clients);
@@ -28,7 +29,7 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
         return problems;
     }
     problems.extend(lag(flow, hop));
-    if facts.is_down(hop.from) || facts.is_down(hop.to) {
+    if has_outage {
         // A partition that had stopped before, or that has other offsets, matters most in a disaster.
         problems.extend(
             partitions(flow, hop)
@@ -198,6 +199,12 @@ fn error(flow: &FlowFacts) -> Option<Problem> {
     };
     let message = format!("{} is {}: {reason}.", flow.id, flow.state);
     Some(Problem::new(code, &flow.id, "", message, NextStep::show(advice, &flow.id, Section::Summary)))
+}
+
+fn failing_task(flow: &FlowFacts) -> Option<Problem> {
+    let message = format!("A background task of {} keeps failing: {}.", flow.id, flow.failing_task.as_ref()?);
+    let step = NextStep::show("Correct the cause of that error.", &flow.id, Section::Readiness);
+    Some(Problem::new(Code::FlowError, &flow.id, "background_task", message, step))
 }
 
 fn syncs(flow: &FlowFacts) -> impl Iterator<Item = Problem> {

@@ -51,6 +51,10 @@ fn pause(facts: &mut Facts) {
     facts.flows[0].state = "paused".into();
 }
 
+fn fail_task(facts: &mut Facts) {
+    facts.flows[0].failing_task = Some("failed to deny writes".into());
+}
+
 fn fall_behind(facts: &mut Facts) {
     (orders(facts).uncopied_records, orders(facts).rpo_seconds) = (Some(7), Some(90.0));
 }
@@ -130,6 +134,14 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             AtRisk,
             &[SyncFailed],
             "strait status east--west readiness",
+        ),
+        (&[fail_task], AtRisk, &[FlowError], "strait status east--west readiness"),
+        (&[fail_over, copy_back, fail_task], AtRisk, &[FlowError], "strait status east--west readiness"),
+        (
+            &[fail_task, lose_east],
+            Unprotected,
+            &[ClusterDown],
+            "strait move east--west --to west --accept-loss",
         ),
         (&[lose_east], Unprotected, &[ClusterDown], "strait move east--west --to west --accept-loss"),
         (

@@ -18,12 +18,22 @@ pub struct ShardFacts {
     error: Option<String>,
     uncopied_topics: Vec<(String, String, String)>,
     failed_syncs: BTreeMap<String, String>,
+    failing_task: Option<String>,
     recent_losses: BTreeMap<String, usize>,
 }
 
 impl From<FlowFacts> for ShardFacts {
     fn from(flow: FlowFacts) -> Self {
-        let FlowFacts { state, mut topics, error, uncopied_topics, failed_syncs, recent_losses, .. } = flow;
+        let FlowFacts {
+            state,
+            mut topics,
+            error,
+            uncopied_topics,
+            failed_syncs,
+            failing_task,
+            recent_losses,
+            ..
+        } = flow;
         let mut counts = BTreeMap::<&str, usize>::new();
         for (_, state, reason) in topics.values_mut().flat_map(|topic| &mut topic.troubled_partitions) {
             let count = counts.entry(state).or_default();
@@ -32,7 +42,7 @@ impl From<FlowFacts> for ShardFacts {
                 "its worker shows the reason".clone_into(reason);
             }
         }
-        Self { state, topics, error, uncopied_topics, failed_syncs, recent_losses }
+        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, recent_losses }
     }
 }
 
@@ -62,6 +72,8 @@ impl FlowFacts {
         self.uncopied_topics.sort_by(|one, other| one.0.cmp(&other.0));
         self.uncopied_topics.dedup_by(|one, other| one.0 == other.0);
         self.failed_syncs.extend(shards.failed_syncs);
+        self.failing_task =
+            self.failing_task.take().or(shards.failing_task.map(|task| format!("{task} (on {worker})")));
         for (reason, ranges) in shards.recent_losses {
             // The workers' ledgers overlap.
             let known = self.recent_losses.entry(reason).or_default();

@@ -1,4 +1,4 @@
-//! The pace and the log of a background task that repeats a round for all flows.
+//! The pace, the log and the status of a background task that repeats a round for all flows.
 //!
 //! The task keeps its own loop, and stops when its future is dropped. A failure never ends it, because the next round tries again.
 
@@ -7,10 +7,15 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use strait_replicator_flow::last_failure::LastFailure;
-use tokio::time::sleep;
+use strait_replicator_flow::status::DaemonStatus;
+use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
+/// A failure appears in the flow's status once every round has had it for this long.
+const SHOWN_AFTER: Duration = Duration::from_secs(60);
+
 pub(crate) struct Periodic {
+    status: DaemonStatus,
     /// The time from the end of one round to the start of the next.
     interval: Duration,
     /// The same after a round in which something has failed.
@@ -20,29 +25,52 @@ pub(crate) struct Periodic {
     warning: &'static str,
     /// By flow.
     failures: BTreeMap<String, LastFailure>,
+    /// The flows that have failed in this round, and in the round before it, each with the time of the first failure in a row.
+    failing: BTreeMap<String, Instant>,
+    failed_before: BTreeMap<String, Instant>,
 }
 
 impl Periodic {
     /// The first round begins after one interval. `warning` is the message with which failures are logged.
-    pub(crate) fn new(interval: Duration, warning: &'static str) -> Self {
-        Self { interval, after_failure: interval, pause: interval, warning, failures: BTreeMap::new() }
+    pub(crate) fn new(status: &DaemonStatus, interval: Duration, warning: &'static str) -> Self {
+        Self {
+            status: status.clone(),
+            interval,
+            after_failure: interval,
+            pause: interval,
+            warning,
+            failures: BTreeMap::new(),
+            failing: BTreeMap::new(),
+            failed_before: BTreeMap::new(),
+        }
     }
 
-    pub(crate) fn first_after(self, pause: Duration) -> Self {
-        Self { pause, ..self }
+    pub(crate) fn first_after(mut self, pause: Duration) -> Self {
+        self.pause = pause;
+        self
     }
 
-    pub(crate) fn after_failure(self, after_failure: Duration) -> Self {
-        Self { after_failure, ..self }
+    pub(crate) fn after_failure(mut self, after_failure: Duration) -> Self {
+        self.after_failure = after_failure;
+        self
     }
 
-    /// Waits until the next round is due.
+    /// Waits until the next round is due. A flow for which the last round has reported no failure no longer has one in its status.
     pub(crate) async fn next_round(&mut self) {
+        for flow in self.failed_before.keys().filter(|flow| !self.failing.contains_key(*flow)) {
+            self.hide_failure(flow);
+        }
+        self.failed_before = std::mem::take(&mut self.failing);
         let pause = std::mem::replace(&mut self.pause, self.interval);
         // Even a sleep of no time would yield until the timer's next tick.
         if !pause.is_zero() {
             sleep(pause).await;
         }
+    }
+
+    /// This round does no work, so the failures of the one before it remain.
+    pub(crate) fn skip_round(&mut self) {
+        self.failing.clone_from(&self.failed_before);
     }
 
     /// Delays only the next round, so that a task that has much to do takes no larger share of the time.
@@ -61,12 +89,28 @@ impl Periodic {
             }
             Err(error) => {
                 self.pause = self.pause.max(self.after_failure);
+                let since = self.failed_before.get(flow).copied().unwrap_or_else(Instant::now);
+                self.failing.insert(flow.to_owned(), since);
+                if since.elapsed() >= SHOWN_AFTER {
+                    let error = error.to_string();
+                    self.status.update(flow, |flow| _ = flow.failing_tasks.insert(self.warning, error));
+                }
                 if let Some(error) = self.failures.entry(flow.to_owned()).or_default().news(error) {
                     warn!(flow, error, "{}", self.warning);
                 }
             }
         }
         result.ok()
+    }
+
+    fn hide_failure(&self, flow: &str) {
+        self.status.update(flow, |flow| _ = flow.failing_tasks.remove(self.warning));
+    }
+}
+
+impl Drop for Periodic {
+    fn drop(&mut self) {
+        self.failed_before.keys().for_each(|flow| self.hide_failure(flow));
     }
 }
 
@@ -118,7 +162,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_interval_counts_from_the_end_of_a_round() {
-        let mut task = Periodic::new(5 * SECOND, "failed");
+        let mut task = Periodic::new(&DaemonStatus::default(), 5 * SECOND, "failed");
         assert_eq!(pause_of(&mut task).await, 5 * SECOND);
         tokio::time::advance(9 * SECOND).await;
         assert_eq!(pause_of(&mut task).await, 5 * SECOND);
@@ -126,7 +170,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_first_pause_and_a_delay_apply_once() {
-        let mut task = Periodic::new(5 * SECOND, "failed").first_after(Duration::ZERO);
+        let mut task =
+            Periodic::new(&DaemonStatus::default(), 5 * SECOND, "failed").first_after(Duration::ZERO);
         assert_eq!(pause_of(&mut task).await, Duration::ZERO);
         task.delay_next(SECOND);
         task.delay_next(2 * SECOND);
@@ -134,12 +179,11 @@ mod tests {
         assert_eq!(pause_of(&mut task).await, 5 * SECOND);
     }
 
-    /// Only this test reports results, because tracing remembers for all threads whether a line has a subscriber.
     #[tokio::test(start_paused = true)]
     async fn a_failure_slows_the_rounds_and_is_logged_for_each_flow_with_its_end() {
         let log = Log::default();
         let _subscribed = tracing::subscriber::set_default(log.clone());
-        let mut task = Periodic::new(SECOND, "failed").after_failure(30 * SECOND);
+        let mut task = Periodic::new(&DaemonStatus::default(), SECOND, "failed").after_failure(30 * SECOND);
         for (of_a, of_b, logged, pause) in [
             (WORKS, WORKS, &[][..], 1),
             (FAILS, WORKS, &[Level::WARN], 30),
@@ -154,5 +198,53 @@ mod tests {
             assert_eq!(log.take(), logged);
             assert_eq!(pause_of(&mut task).await, pause * SECOND);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_status_has_a_failure_from_its_first_minute_until_a_round_without_it() {
+        enum Round {
+            Fails,
+            Works,
+            LeavesFlowOut,
+            IsSkipped,
+        }
+        // Tracing remembers for all threads whether a line has a subscriber, so each test that logs needs one.
+        let _subscribed = tracing::subscriber::set_default(Log::default());
+        let status = DaemonStatus::default();
+        status.add("a", "east", "west");
+        let shown = || Vec::from_iter(status.summary("a").expect("the flow").failing_tasks);
+        let mut task = Periodic::new(&status, 40 * SECOND, "failed");
+        for (number, (round, is_shown)) in [
+            (Round::Fails, false),
+            (Round::Fails, false),
+            (Round::Works, false),
+            (Round::Fails, false),
+            (Round::IsSkipped, false),
+            (Round::Fails, true),
+            (Round::IsSkipped, true),
+            (Round::Works, false),
+            (Round::Fails, false),
+            (Round::Fails, false),
+            (Round::Fails, true),
+            (Round::LeavesFlowOut, false),
+            (Round::Fails, false),
+            (Round::Fails, false),
+            (Round::Fails, true),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            match round {
+                Round::Fails => _ = task.report("a", FAILS),
+                Round::Works => _ = task.report("a", WORKS),
+                Round::LeavesFlowOut => {}
+                Round::IsSkipped => task.skip_round(),
+            }
+            task.next_round().await;
+            let expected = Vec::from_iter(is_shown.then(|| ("failed", "no answer".to_owned())));
+            assert_eq!(shown(), expected, "round {number}");
+        }
+        drop(task);
+        assert_eq!(shown(), []);
     }
 }

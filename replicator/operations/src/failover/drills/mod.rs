@@ -188,7 +188,7 @@ impl Drills {
     async fn watch_isolations(&self) {
         let warning =
             "an interrupted drill left this flow paused, and Strait failed to resume the flow; retrying";
-        let mut task = Periodic::new(INTERVAL, warning);
+        let mut task = Periodic::new(&self.context.status, INTERVAL, warning);
         loop {
             task.next_round().await;
             for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
@@ -200,8 +200,9 @@ impl Drills {
     /// Rehearses flows at their intervals. Of several workers the one that runs a flow does it.
     async fn repeat(&self) {
         // What a flow has copied is compared once it is stored.
-        let mut task = Periodic::new(INTERVAL, "the scheduled drill did not produce a report")
-            .first_after(FIRST_PAUSE + INTERVAL);
+        let mut task =
+            Periodic::new(&self.context.status, INTERVAL, "the scheduled drill did not produce a report")
+                .first_after(FIRST_PAUSE + INTERVAL);
         loop {
             task.next_round().await;
             for flow in &self.context.control.applied_flows().flows {

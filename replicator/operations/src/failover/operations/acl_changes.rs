@@ -210,8 +210,11 @@ async fn read_changes(
 /// Keeps storing the changes at each active cluster, for the day when it no longer answers.
 pub(super) async fn keep_stored(operations: &FailoverOperations) {
     let context = &operations.context;
-    let mut task =
-        Periodic::new(INTERVAL, "failed to store the ACL changes that a failover would apply, retrying");
+    let mut task = Periodic::new(
+        &context.status,
+        INTERVAL,
+        "failed to store the ACL changes that a failover would apply, retrying",
+    );
     loop {
         task.next_round().await;
         for flow in &context.control.applied_flows().flows {

@@ -43,7 +43,8 @@ struct ClosedSide<'a> {
 /// Looks after the sources of all flows that a move has stopped, forever.
 pub(super) async fn keep_closed(operations: &FailoverOperations) {
     let (context, mut sides) = (&operations.context, BTreeMap::<String, ClosedSide<'_>>::new());
-    let mut task = Periodic::new(INTERVAL, "failed to deny writes at the inactive cluster, retrying");
+    let mut task =
+        Periodic::new(&context.status, INTERVAL, "failed to deny writes at the inactive cluster, retrying");
     loop {
         task.next_round().await;
         let mut before = std::mem::take(&mut sides);

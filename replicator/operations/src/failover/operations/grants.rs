@@ -328,11 +328,12 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
     // By flow: until when its topics are listed again only if something has changed.
     let mut known = BTreeMap::<String, Instant>::new();
     let warning = "failed to store the permissions that a failover would grant, retrying";
-    let mut task = Periodic::new(FIRST_INTERVAL, warning).first_after(Duration::ZERO);
+    let mut task = Periodic::new(&context.status, FIRST_INTERVAL, warning).first_after(Duration::ZERO);
     let mut due = Instant::now();
     loop {
         task.next_round().await;
         if !has_new_flow(context, &mut known) && Instant::now() < due {
+            task.skip_round();
             continue;
         }
         let applied = context.control.applied_flows();

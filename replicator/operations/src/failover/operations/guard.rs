@@ -39,8 +39,9 @@ impl FailoverOperations {
     pub(super) async fn guard(&self) {
         let warning =
             "failed to complete a move at a cluster that was unreachable or refused a step earlier, retrying";
-        let mut task =
-            Periodic::new(INTERVAL, warning).first_after(Duration::ZERO).after_failure(AFTER_FAILURE);
+        let mut task = Periodic::new(&self.context.status, INTERVAL, warning)
+            .first_after(Duration::ZERO)
+            .after_failure(AFTER_FAILURE);
         loop {
             task.next_round().await;
             let applied = self.context.control.applied_flows();

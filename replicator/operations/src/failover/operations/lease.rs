@@ -90,6 +90,7 @@ impl Lease {
     pub(super) async fn keep(&self) {
         let mut record = self.record.clone();
         let mut task = Periodic::new(
+            &self.context.status,
             TERMS.renewal_interval,
             "failed to renew the lease on a failover operation, retrying",
         );

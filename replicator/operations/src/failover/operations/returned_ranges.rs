@@ -279,7 +279,7 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
 pub(super) async fn keep_stored(context: &FailoverContext) {
     let mut watched = BTreeMap::<(String, i64), Steps>::new();
     let warning = "failed to record which offsets of the source were copied there from the target, retrying";
-    let mut task = Periodic::new(INTERVAL, warning).first_after(Duration::ZERO);
+    let mut task = Periodic::new(&context.status, INTERVAL, warning).first_after(Duration::ZERO);
     loop {
         task.next_round().await;
         let mut before = std::mem::take(&mut watched);

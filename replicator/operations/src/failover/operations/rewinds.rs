@@ -33,7 +33,11 @@ struct Rewind {
 
 /// Keeps storing the rewinds of the flows whose groups this daemon syncs.
 pub(super) async fn keep_stored(context: &FailoverContext) {
-    let mut task = Periodic::new(INTERVAL, "failed to store which groups a failover must rewind, retrying");
+    let mut task = Periodic::new(
+        &context.status,
+        INTERVAL,
+        "failed to store which groups a failover must rewind, retrying",
+    );
     loop {
         task.next_round().await;
         for flow in &context.control.applied_flows().flows {

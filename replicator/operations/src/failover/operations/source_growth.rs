@@ -76,7 +76,8 @@ impl SourceGrowth {
         let clusters = Clusters::new(operations.context.clone());
         let mut interval = INTERVAL;
         let warning = "failed to read or store the end offsets of the source partitions, retrying";
-        let mut task = Periodic::new(INTERVAL, warning).first_after(Duration::ZERO);
+        let mut task =
+            Periodic::new(&operations.context.status, INTERVAL, warning).first_after(Duration::ZERO);
         for round in (0..SLOW_INTERVALS).cycle() {
             task.next_round().await;
             let applied = operations.context.control.applied_flows();

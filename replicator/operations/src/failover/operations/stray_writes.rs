@@ -61,7 +61,7 @@ impl StrayWrites {
         let mut watches: BTreeMap<String, Watch> = BTreeMap::new();
         let warning =
             "failed to check whether applications still write to the source after the failover, retrying";
-        let mut task = Periodic::new(INTERVAL, warning);
+        let mut task = Periodic::new(&context.status, INTERVAL, warning);
         loop {
             task.next_round().await;
             let mut before = std::mem::take(&mut watches);

@@ -82,7 +82,7 @@ pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHist
 pub(super) async fn keep(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>) {
     let mut written = RpoHistory::hour_of(unix_ms());
     let warning = "failed to store the history of the replication lag (RPO), retrying";
-    let mut task = Periodic::new(WRITE_INTERVAL, warning).first_after(FIRST_WRITE);
+    let mut task = Periodic::new(&context.status, WRITE_INTERVAL, warning).first_after(FIRST_WRITE);
     loop {
         task.next_round().await;
         let now = RpoHistory::hour_of(unix_ms());
