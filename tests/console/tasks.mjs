@@ -79,10 +79,15 @@ export const TASKS = {
     page.setDefaultTimeout(60000);
     await openFlow(page);
     await section(page, 'Failover');
-    await (await action(page, 'Rehearse', { Reason: 'every quarter' })).confirm();
-    const report = page.getByRole('region', { name: 'Drills' }).locator('.report').first();
+    const rehearse = await action(page, 'Rehearse', { Reason: 'every quarter' });
+    const reports = page.getByRole('region', { name: 'Drills' }).locator('.report');
+    // The run on the other screen may have left a report, which is the first until the page has been refreshed.
+    const earlier = await reports.count();
+    await rehearse.confirm();
+    await reports.nth(earlier).waitFor();
+    const report = reports.first();
     await report.locator('summary').click();
-    await page.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
+    await report.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
     assert.match(await downloaded(page, report.getByRole('link', { name: 'Markdown' })), /every quarter/);
   },
 
