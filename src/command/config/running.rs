@@ -23,7 +23,7 @@ struct Asked {
 
 #[derive(clap::Args)]
 pub(super) struct ShowArguments {
-    /// Show only keys with this prefix, such as limits or flows[0].
+    /// Show only keys with this prefix, such as `limits` or `flows[0]`.
     #[arg(default_value = "", hide_default_value = true)]
     key: String,
     /// Show only values that differ from the default.
