@@ -101,7 +101,6 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-bench", &["strait-client", "strait-replicator-core", "strait-wire"]),
     // For its delay line only: what judges a copy shares no code with it.
     ("strait-cluster-tests", &["strait-bench"]),
-    ("strait-released-crates", &[]),
     ("strait-kernel", &[]),
     ("strait-test-registry", &[]),
     // It runs the broker and the daemon, and judges them as a client: it shares no code with their rules.
