@@ -21,7 +21,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
 /// What runs, and since when.
 #[derive(Serialize, ToSchema)]
 struct Version {
-    #[schema(example = "0.4.0")]
+    #[schema(example = "0.5.0")]
     version: &'static str,
     /// The commit that it was built from, where the build knows it.
     commit: Option<&'static str>,
