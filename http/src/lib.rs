@@ -24,7 +24,8 @@ mod client;
 mod otlp;
 
 pub use access::{
-    Access, AccessError, AccessSettings, Audit, AuditEntry, AuditedChange, AuditedChanges, Caller, Need, Role,
+    Access, AccessError, AccessSettings, AdminTokenFile, Audit, AuditEntry, AuditedChange, AuditedChanges,
+    Caller, Role,
 };
 pub use client::{client_config, is_https, system_authorities};
 pub use commit::{commit, set_commit};

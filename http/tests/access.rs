@@ -10,7 +10,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use strait_http::{Access, AccessSettings, Caller, Need, Role, Server, Source, health, metrics};
+use strait_http::{Access, AccessSettings, Caller, Role, Server, Source, health, metrics};
 use tokio::sync::oneshot;
 
 #[derive(Deserialize)]
@@ -33,20 +33,21 @@ fn router() -> Router {
         .route("/who", get(who).post(who))
         .route("/old", post(old))
         .route("/page", get(async || Html("<p>")))
+        .route("/console", get(async || Html("<p>")))
         .route("/limit", get(async |_: Query<Limit>| "ok"))
         .merge(health(|| Ok(()), || Ok(())))
         .merge(metrics(strait_http::Registry::new()))
 }
 
-fn need(method: &Method, path: Option<&str>) -> Need {
+fn need(method: &Method, path: Option<&str>) -> Role {
     match (method, path) {
-        (&Method::GET, _) => Need { role: Role::Viewer, is_open_without_tokens: true },
-        (_, Some("/old")) => Need { role: Role::Operator, is_open_without_tokens: true },
-        _ => Need { role: Role::Admin, is_open_without_tokens: false },
+        (&Method::GET, _) => Role::Viewer,
+        (_, Some("/old")) => Role::Operator,
+        _ => Role::Admin,
     }
 }
 
-/// A server on loopback that ends when this is dropped.
+/// A server that ends when this is dropped.
 struct Running {
     address: SocketAddr,
     access: Access,
@@ -54,11 +55,15 @@ struct Running {
 }
 
 async fn start(tokens: Option<&'static str>) -> Running {
+    start_at("127.0.0.1:0", tokens).await
+}
+
+async fn start_at(listen: &str, tokens: Option<&'static str>) -> Running {
     let tokens = tokens.map(|text| Source::new(vec![], move || Ok(text.to_owned())));
-    let settings = AccessSettings { listen: "127.0.0.1:0".to_owned(), tokens, ..AccessSettings::default() };
+    let settings = AccessSettings { listen: listen.to_owned(), tokens, ..AccessSettings::default() };
     let access = Access::new(settings, need).expect("access");
-    let server = Server::bind("127.0.0.1:0").await.expect("a server");
-    let (address, served) = (server.address(), access.clone());
+    let server = Server::bind(listen).await.expect("a server");
+    let (address, served) = (SocketAddr::from(([127, 0, 0, 1], server.address().port())), access.clone());
     let (stop, stopped) = oneshot::channel();
     tokio::spawn(async move {
         server
@@ -142,8 +147,13 @@ async fn without_tokens_this_machine_may_do_all() {
         ("GET /who", "", (200, r#"["anonymous","admin"]"#)),
         ("POST /who", "", (200, r#"["anonymous","admin"]"#)),
         ("GET /who", "Authorization: Bearer outdated\r\n", (200, r#"["anonymous","admin"]"#)),
-        ("GET /who", remote, (200, r#"["anonymous","viewer"]"#)),
-        ("POST /old", remote, (200, "false")),
+        ("GET /console", "", (200, "<p>")),
+        ("GET /livez", remote, (200, "ok")),
+        ("GET /readyz", remote, (200, "")),
+        ("GET /metrics", remote, (200, "")),
+        ("GET /who", remote, (403, "set http.tokens_file")),
+        ("GET /console", remote, (403, "only-local")),
+        ("POST /old", remote, (403, "only-local")),
         ("POST /who", remote, (403, "only-local")),
         ("GET /who", "Host: evil.example\r\n", (421, "foreign-host")),
         ("GET /livez", "Host: evil.example\r\n", (421, "foreign-host")),
@@ -160,6 +170,20 @@ async fn without_tokens_this_machine_may_do_all() {
     let (head, body) = send(running.address, "GET /livez HTTP/1.0\r\n\r\n".to_owned()).await;
     assert!(head.starts_with("http/1.0 200"), "{head}");
     assert_eq!(body, "ok\n");
+}
+
+#[tokio::test]
+async fn on_all_interfaces_only_probes_and_metrics_answer_to_every_name() {
+    for (tokens, expected) in [(None, [200, 200, 200, 421, 421]), (Some(TOKENS), [200, 200, 401, 421, 421])] {
+        let running = start_at("0.0.0.0:0", tokens).await;
+        for (path, expected) in
+            ["/livez", "/readyz", "/metrics", "/who", "/console"].into_iter().zip(expected)
+        {
+            let (status, _, body) =
+                ask(&running, &format!("GET {path}"), "Host: other.example\r\n", "").await;
+            assert_eq!(status, expected, "{path} {tokens:?}: {body}");
+        }
+    }
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -160,6 +161,58 @@ fn every_route_is_open_to_its_roles_only_and_shows_no_secret() {
         }
     }
     replaced_tokens_count(&daemon, &address);
+}
+
+#[test]
+fn without_tokens_other_machines_get_only_probes_and_metrics() {
+    let daemon = Daemon::start("connect_rest = true", &[]);
+    let address = daemon.address();
+    let remote = |route: &str| ask(&address, route, "localhost\r\nX-Forwarded-For: 192.0.2.1", None);
+    let others = ["GET /", "GET /console/", "GET /console/clusters", "GET /v1/console/", "GET /connectors"];
+    let described = routes(&address).into_iter().map(|(route, _)| route);
+    for route in described.chain(others.map(str::to_owned)).filter(|route| route != "GET /metrics") {
+        let (status, answer) = remote(&route);
+        assert!(status == 403 && answer.contains("set http.tokens_file"), "{route}: {answer}");
+    }
+    assert_eq!(["GET /livez", "GET /metrics"].map(|route| remote(route).0), [200, 200]);
+    assert_eq!(ask(&address, "GET /v1/flows", "localhost", None).0, 200);
+}
+
+#[test]
+fn the_command_line_sends_the_administrators_token_only_to_its_daemon() {
+    let daemon = Daemon::start("admin_token_file = \"{folder}/token\"", &[]);
+    let (address, file) = (daemon.address(), daemon.folder.path().join("token"));
+    // The daemon answers only once it has created the token.
+    assert_eq!(
+        ["GET /livez", "GET /metrics"].map(|route| ask(&address, route, "localhost", None).0),
+        [200, 200]
+    );
+    assert_eq!(fs::metadata(&file).expect("a token").permissions().mode() & 0o777, 0o600);
+    let token = fs::read_to_string(&file).expect("a token").trim().to_owned();
+    let (status, answer) = ask(&address, "GET /v1/flows", "localhost", None);
+    assert!(status == 401 && answer.contains(file.to_str().expect("UTF-8")), "{answer}");
+    let (status, page) = ask(&address, "GET /console/", "localhost", None);
+    assert!(status == 200 && !page.contains("east--west"), "{page}");
+    assert!(ask(&address, "GET /v1/console/", "localhost", Some(&token)).1.contains("east--west"));
+
+    let flows = |address: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+        command.args(["status", "flows", "--address", address]).env("STRAIT_HTTP__ADMIN_TOKEN_FILE", &file);
+        let output = command.output().expect("it runs");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    };
+    let shown = flows(&address);
+    assert!(shown.contains("east--west"), "{shown}");
+    // This daemon would accept the token. Its tokens file also takes the place of an administrator's token.
+    let tokens = format!("ada admin {token}").into_bytes();
+    let other = Daemon::start(
+        "tokens_file = \"{folder}/tokens\"\nadmin_token_file = \"{folder}/token\"",
+        &[("tokens", tokens)],
+    );
+    let shown = flows(&other.address());
+    assert!(shown.contains("authentication is required"), "{shown}");
+    assert!(!other.folder.path().join("token").exists());
+    assert!(!daemon.log().contains(&token));
 }
 
 /// A file that can't be used changes nothing; the next good one does.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_gateway_core::{Addresses, Agreement};
-use strait_http::{Access, AccessSettings, Need, Registry, Role, Server};
+use strait_http::{Access, AccessSettings, Registry, Role, Server};
 use strait_replicator_core::selection::full_match;
 use strait_replicator_flow::configuration::{Configuration, Flow, Gateway};
 use strait_replicator_flow::last_failure::LastFailure;
@@ -190,7 +190,7 @@ async fn start_http(
     let server = Server::bind(&listen)
         .await
         .map_err(|source| GatewayError::Listen { address: listen.clone(), source })?;
-    let need = |_: &_, _: Option<&str>| Need { role: Role::Viewer, is_open_without_tokens: true };
+    let need = |_: &_, _: Option<&str>| Role::Viewer;
     let access = Access::new(AccessSettings { listen, ..configuration.http.access() }, need)
         .map_err(|error| GatewayError::Settings(error.to_string()))?;
     let (registry, counted, max_connections) =

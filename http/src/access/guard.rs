@@ -72,36 +72,44 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
 /// Tools for Kafka Connect can't send a bearer token. Other routes take none but that, so that no browser asks for a
 /// password there and then sends it with every request.
 fn takes_basic(path: Option<&MatchedPath>) -> bool {
-    path.is_some_and(|path| path.as_str().starts_with("/connector"))
+    path.is_some_and(|path| path.as_str() == "/" || path.as_str().starts_with("/connector"))
 }
 
 impl Access {
     /// Whether the caller may send this request.
     fn check(&self, request: &Request, identified: &Identified) -> Result<(), Problem> {
         let (method, headers) = (request.method(), request.headers());
-        if !identified.has_token {
+        let path = request.extensions().get().map(MatchedPath::as_str);
+        // A browser shows remembered credentials only to the name for which they were given, so a rebound page has none.
+        if !matches!(identified.call.proof, Proof::Known(_)) {
             let peer: Option<&Peer> = request.extensions().get();
-            let is_loopback = peer.is_none_or(|peer| peer.is_listener_loopback);
-            if let Some(host) = self.0.hosts.foreign(request.uri(), headers, is_loopback) {
+            let is_remote_monitoring = peer.is_some_and(|peer| !peer.is_listener_loopback)
+                && matches!(path, Some("/livez" | "/readyz" | "/metrics"));
+            if let Some(host) = self.0.hosts.foreign(request.uri(), headers, is_remote_monitoring) {
                 return Err(foreign_host(&host, self.0.has_allowed_hosts));
             }
-            if let Some(origin) = self.0.hosts.foreign_origin(method, headers) {
-                return Err(foreign_origin(&origin));
-            }
         }
-        let path = request.extensions().get().map(MatchedPath::as_str);
+        if !identified.has_token
+            && let Some(origin) = self.0.hosts.foreign_origin(method, headers)
+        {
+            return Err(foreign_origin(&origin));
+        }
         if path.is_some_and(|path| self.0.is_open(path)) {
             return Ok(());
         }
         let method = if method.is_safe() { &Method::GET } else { method };
         let need = (self.0.need)(method, path);
         decide(need, identified.call, self.0.tokens.is_some())
-            .map_err(|refusal| refusal.problem(&identified.caller.name))
+            .map_err(|refusal| refusal.problem(&identified.caller.name, self.0.admin_token.as_ref()))
     }
 }
 
 fn foreign_host(host: &str, has_allowed_hosts: bool) -> Problem {
-    let key = if has_allowed_hosts { ", or add the host name to http.allowed_hosts" } else { "" };
+    let key = if has_allowed_hosts {
+        ", send a valid token, or add the host name to http.allowed_hosts"
+    } else {
+        ""
+    };
     let detail = format!(
         "the Host header `{host}` is not an allowed name for this server: use the server's IP address{key}"
     );

@@ -20,9 +20,15 @@ impl Hosts {
     }
 
     /// The first host of a request that is not one of ours. A request without `Host` is of a simple probe: browsers
-    /// always send it.
-    pub(super) fn foreign(&self, uri: &Uri, headers: &HeaderMap, is_loopback: bool) -> Option<String> {
-        if !is_loopback && self.allowed.is_empty() {
+    /// always send it. Probes and scrapes that may come from other machines use the names of services and containers, which
+    /// the server does not know, so they may use any name unless there is a list.
+    pub(super) fn foreign(
+        &self,
+        uri: &Uri,
+        headers: &HeaderMap,
+        is_remote_monitoring: bool,
+    ) -> Option<String> {
+        if is_remote_monitoring && self.allowed.is_empty() {
             return None;
         }
         let given = headers.get_all(header::HOST).iter().map(|host| String::from_utf8_lossy(host.as_bytes()));
@@ -105,33 +111,36 @@ mod tests {
     fn a_server_answers_to_its_names() {
         let none: &[&str] = &[];
         let table: &[(&str, bool, &[&str], &str, bool)] = &[
-            // On loopback: addresses, loopback names, and what is configured.
-            ("127.0.0.1:8080", true, none, "127.0.0.1:8080", true),
-            ("127.0.0.1:8080", true, none, "localhost:8080", true),
-            ("127.0.0.1:8080", true, none, "LOCALHOST.", true),
-            ("127.0.0.1:8080", true, none, "strait.localhost", true),
-            ("127.0.0.1:8080", true, none, "[::1]:8080", true),
-            ("127.0.0.1:8080", true, none, "10.1.2.3", true),
-            ("127.0.0.1:8080", true, none, "evil.example", false),
-            ("127.0.0.1:8080", true, none, "localhost.evil.example:8080", false),
-            ("127.0.0.1:8080", true, none, "127.0.0.1.evil.example", false),
-            ("127.0.0.1:8080", true, none, "", false),
-            ("kafka-1:8080", true, none, "kafka-1:8080", true),
-            ("127.0.0.1:8080", true, &["strait.example"], "Strait.Example:443", true),
-            ("127.0.0.1:8080", true, &["strait.example:443"], "strait.example", true),
-            ("127.0.0.1:8080", true, &["*.example"], "strait.example", true),
-            ("127.0.0.1:8080", true, &["*.example"], "example", false),
-            ("127.0.0.1:8080", true, &["*"], "evil.example", true),
-            // Elsewhere names are those of services, containers and hosts, unless there is a list.
-            ("0.0.0.0:8080", false, none, "strait.kafka.svc.cluster.local:8080", true),
-            ("0.0.0.0:8080", false, &["strait"], "strait:8080", true),
-            ("0.0.0.0:8080", false, &["strait"], "other:8080", false),
-            ("0.0.0.0:8080", false, &["strait"], "10.244.0.7:8080", true),
+            // Addresses, loopback names, and what is configured.
+            ("127.0.0.1:8080", false, none, "127.0.0.1:8080", true),
+            ("127.0.0.1:8080", false, none, "localhost:8080", true),
+            ("127.0.0.1:8080", false, none, "LOCALHOST.", true),
+            ("127.0.0.1:8080", false, none, "strait.localhost", true),
+            ("127.0.0.1:8080", false, none, "[::1]:8080", true),
+            ("127.0.0.1:8080", false, none, "10.1.2.3", true),
+            ("127.0.0.1:8080", false, none, "evil.example", false),
+            ("127.0.0.1:8080", false, none, "localhost.evil.example:8080", false),
+            ("127.0.0.1:8080", false, none, "127.0.0.1.evil.example", false),
+            ("127.0.0.1:8080", false, none, "", false),
+            ("kafka-1:8080", false, none, "kafka-1:8080", true),
+            ("127.0.0.1:8080", false, &["strait.example"], "Strait.Example:443", true),
+            ("127.0.0.1:8080", false, &["strait.example:443"], "strait.example", true),
+            ("127.0.0.1:8080", false, &["*.example"], "strait.example", true),
+            ("127.0.0.1:8080", false, &["*.example"], "example", false),
+            ("127.0.0.1:8080", false, &["*"], "evil.example", true),
+            ("0.0.0.0:8080", false, none, "evil.example", false),
+            ("0.0.0.0:8080", false, none, "localhost:8080", true),
+            // Probes and scrapes from elsewhere may use any name, unless there is a list.
+            ("0.0.0.0:8080", true, none, "strait.kafka.svc.cluster.local:8080", true),
+            ("0.0.0.0:8080", true, &["strait"], "strait:8080", true),
+            ("0.0.0.0:8080", true, &["strait"], "other:8080", false),
+            ("0.0.0.0:8080", true, &["strait"], "10.244.0.7:8080", true),
         ];
-        for (listen, is_loopback, allowed, host, is_answered) in table {
+        for (listen, is_remote_monitoring, allowed, host, is_answered) in table {
             let allowed: Vec<String> = allowed.iter().map(|host| (*host).to_owned()).collect();
             let hosts = Hosts::new(listen, &allowed);
-            let foreign = hosts.foreign(&Uri::from_static("/"), &headers(&[("host", host)]), *is_loopback);
+            let foreign =
+                hosts.foreign(&Uri::from_static("/"), &headers(&[("host", host)]), *is_remote_monitoring);
             assert_eq!(foreign.is_none(), *is_answered, "{host} at {listen}, allowed {allowed:?}");
         }
         let hosts = Hosts::new("127.0.0.1:8080", &[]);
@@ -141,7 +150,7 @@ mod tests {
             ("/", twice, Some("evil.example")),
             ("http://evil.example/", headers(&[("host", "localhost")]), Some("evil.example")),
         ] {
-            assert_eq!(hosts.foreign(&Uri::from_static(uri), &headers, true).as_deref(), foreign);
+            assert_eq!(hosts.foreign(&Uri::from_static(uri), &headers, false).as_deref(), foreign);
         }
     }
 

@@ -4,6 +4,8 @@
 mod rules;
 // Secrets by name.
 mod tokens;
+// The token that a server creates for its machine's administrator.
+mod admin_token;
 // Names that a server answers to.
 mod host;
 // Who sent a request.
@@ -24,9 +26,10 @@ use axum::http::Method;
 use axum::middleware::from_fn_with_state;
 use rustls::ServerConfig;
 
+pub use admin_token::AdminTokenFile;
 pub use audit::{Audit, AuditEntry};
 pub use audited_changes::{AuditedChange, AuditedChanges};
-pub use rules::{Need, Role};
+pub use rules::Role;
 
 use crate::reload::{Reloaded, Source};
 use crate::tls::{Certificates, Subject, server_config};
@@ -45,6 +48,13 @@ pub struct Caller {
     pub address: IpAddr,
 }
 
+impl Caller {
+    /// Whether the caller has no role at all, and was let in only because the route is open to everybody.
+    pub fn is_stranger(&self) -> bool {
+        self.name == ANONYMOUS && self.role == Role::Viewer
+    }
+}
+
 /// Where a request came in; an extension that the server adds.
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
@@ -59,13 +69,15 @@ pub(crate) struct Peer {
 pub struct AccessSettings {
     /// `host:port` as configured: the server answers to this host.
     pub listen: String,
-    /// Further names by which it is called. Without any, a server that is not on loopback answers to every name.
+    /// Further names by which it is called.
     pub allowed_hosts: Vec<String>,
-    /// The text of a tokens file. Without one, nobody needs a token.
+    /// The text of a tokens file. Without any tokens, only this machine gets more than probes and metrics.
     pub tokens: Option<Source<String>>,
+    /// The only token, unless there is a tokens file.
+    pub admin_token: Option<AdminTokenFile>,
     /// Without them, there is no TLS.
     pub certificates: Option<Source<Certificates>>,
-    /// Whether `/metrics` needs no token.
+    /// Whether `/metrics` needs no token although there is a tokens file.
     pub open_metrics: bool,
 }
 
@@ -74,11 +86,13 @@ pub struct AccessSettings {
 pub enum AccessError {
     #[error("tokens: {0}")]
     Tokens(String),
+    #[error("http.admin_token_file: {0}")]
+    AdminToken(String),
     #[error("TLS: {0}")]
     Tls(String),
 }
 
-type NeedOf = fn(&Method, Option<&str>) -> Need;
+type NeedOf = fn(&Method, Option<&str>) -> Role;
 
 /// Decides who may call a server's routes.
 #[derive(Clone)]
@@ -89,6 +103,8 @@ struct Inner {
     /// Whether there is a key for further names.
     has_allowed_hosts: bool,
     tokens: Option<Arc<Reloaded<Tokens>>>,
+    /// Where `tokens` come from, if not from a tokens file.
+    admin_token: Option<AdminTokenFile>,
     tls: Option<Arc<Reloaded<Arc<ServerConfig>>>>,
     has_open_metrics: bool,
     need: NeedOf,
@@ -101,8 +117,9 @@ impl Inner {
             hosts,
             has_allowed_hosts: false,
             tokens: None,
+            admin_token: None,
             tls: None,
-            has_open_metrics: false,
+            has_open_metrics: true,
             need,
             audit: Audit::default(),
         }
@@ -113,31 +130,42 @@ impl Inner {
         match path {
             "/livez" | "/readyz" => true,
             "/metrics" => self.has_open_metrics,
-            // Pages for browsers, which send no token with them: where there are tokens, these pages have no data.
-            _ => path == "/" || path.starts_with("/console"),
+            // Browsers send no token when they load a page. Where there are tokens, these pages therefore have no data.
+            _ => self.tokens.is_some() && (path == "/" || path.starts_with("/console")),
         }
     }
 }
 
 impl Access {
-    /// Reads tokens and certificates. `need` says what a route asks, by its path as it is in the router.
+    /// Reads tokens and certificates. `need` gives the role that a route requires, by its path as it is in the router.
     pub fn new(settings: AccessSettings, need: NeedOf) -> Result<Self, AccessError> {
-        let AccessSettings { listen, allowed_hosts, tokens, certificates, open_metrics } = settings;
+        let AccessSettings { listen, allowed_hosts, tokens, admin_token, certificates, open_metrics } =
+            settings;
+        let has_open_metrics = open_metrics || tokens.is_none();
+        let admin_token = admin_token.filter(|_| tokens.is_none());
         let parse = |text: String| Tokens::parse(&text).map_err(|error| error.to_string());
-        let tokens = tokens.map(|source| Reloaded::new("http.tokens_file", source.then(parse)));
+        let tokens = match &admin_token {
+            Some(file) => {
+                Some(Reloaded::new("http.admin_token_file", file.tokens()).map_err(AccessError::AdminToken))
+            }
+            None => tokens.map(|source| {
+                Reloaded::new("http.tokens_file", source.then(parse)).map_err(AccessError::Tokens)
+            }),
+        };
         let tls = certificates.map(|source| Reloaded::new("http.tls", source.then(server_config)));
         Ok(Self(Arc::new(Inner {
-            tokens: tokens.transpose().map_err(AccessError::Tokens)?.map(Arc::new),
+            tokens: tokens.transpose()?.map(Arc::new),
+            admin_token,
             tls: tls.transpose().map_err(AccessError::Tls)?.map(Arc::new),
-            has_open_metrics: open_metrics,
+            has_open_metrics,
             has_allowed_hosts: true,
             ..Inner::new(Hosts::new(&listen, &allowed_hosts), need)
         })))
     }
 
-    /// For a server at `listen` that only answers questions, to everybody.
+    /// For a server at `listen` that has only probes and metrics.
     pub fn without_tokens(listen: &str) -> Self {
-        let need: NeedOf = |_, _| Need { role: Role::Viewer, is_open_without_tokens: true };
+        let need: NeedOf = |_, _| Role::Viewer;
         Self(Arc::new(Inner::new(Hosts::new(listen, &[]), need)))
     }
 

@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use serde::Serialize;
 
-use super::ANONYMOUS;
+use super::{ANONYMOUS, AdminTokenFile};
 use crate::problem::Problem;
 
 /// What a caller may do. Each role includes those before it.
@@ -29,14 +29,6 @@ impl Role {
             Self::Admin => "admin",
         }
     }
-}
-
-/// What a route asks of its caller.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Need {
-    pub role: Role,
-    /// Whether everybody may call it as long as no tokens are configured.
-    pub is_open_without_tokens: bool,
 }
 
 /// What a request shows of its caller.
@@ -70,16 +62,15 @@ pub(super) enum Refusal {
     OnlyLocal,
 }
 
-pub(super) fn decide(need: Need, call: Call, has_tokens: bool) -> Result<(), Refusal> {
+pub(super) fn decide(needed: Role, call: Call, has_tokens: bool) -> Result<(), Refusal> {
     if !has_tokens {
-        let is_allowed = need.is_open_without_tokens || call.is_local;
-        return if is_allowed { Ok(()) } else { Err(Refusal::OnlyLocal) };
+        return if call.is_local { Ok(()) } else { Err(Refusal::OnlyLocal) };
     }
     match call.proof {
         Proof::None => Err(Refusal::NoToken),
         Proof::Unknown => Err(Refusal::UnknownToken),
-        Proof::Known(role) if role >= need.role => Ok(()),
-        Proof::Known(role) => Err(Refusal::RoleTooLow { role, needed: need.role }),
+        Proof::Known(role) if role >= needed => Ok(()),
+        Proof::Known(role) => Err(Refusal::RoleTooLow { role, needed }),
     }
 }
 
@@ -94,17 +85,28 @@ pub(super) fn role_of(call: Call, has_tokens: bool) -> Role {
 
 impl Refusal {
     /// What is answered to `caller`, who has the name of its certificate if that is all it shows.
-    pub(super) fn problem(self, caller: &str) -> Problem {
+    pub(super) fn problem(self, caller: &str, admin_token: Option<&AdminTokenFile>) -> Problem {
+        let place = admin_token.map(|file| {
+            format!(
+                "the file {}, which root can read on the machine or in the container where Strait runs",
+                file.0.display()
+            )
+        });
         let (status, kind, title, detail) = match self {
             Self::NoToken => {
-                let detail =
-                    "authentication is required: send a token in the header `Authorization: Bearer TOKEN`"
-                        .to_owned();
+                let hint = place
+                    .map(|place| format!(". The administrator's token is in {place}"))
+                    .unwrap_or_default();
+                let detail = format!(
+                    "authentication is required: send a token in the header `Authorization: Bearer TOKEN`{hint}"
+                );
                 (StatusCode::UNAUTHORIZED, "no-token", "Not authenticated", detail)
             }
             Self::UnknownToken => {
                 let detail = match caller {
-                    ANONYMOUS => "the token is not in http.tokens_file".to_owned(),
+                    ANONYMOUS => {
+                        format!("the token is not in {}", place.as_deref().unwrap_or("http.tokens_file"))
+                    }
                     subject => {
                         format!("http.tokens_file has no entry for the client certificate of `{subject}`")
                     }
@@ -120,7 +122,8 @@ impl Refusal {
                 (StatusCode::FORBIDDEN, "role-too-low", "Not allowed", detail)
             }
             Self::OnlyLocal => {
-                let detail = "http.tokens_file is not set, so this request is allowed only from the machine on which Strait runs";
+                let detail = "this server has no tokens, so other machines get only /livez, /readyz and /metrics. Send the request from the \
+                              machine or container where Strait runs, or set http.tokens_file there and send one of its tokens";
                 (StatusCode::FORBIDDEN, "only-local", "Not allowed", detail.to_owned())
             }
         };
@@ -138,35 +141,25 @@ mod tests {
         let [viewer, operator, admin] = Role::ALL;
         let proofs =
             [Proof::None, Proof::Unknown, Proof::Known(viewer), Proof::Known(operator), Proof::Known(admin)];
-        // With tokens, by needed role: what each proof gets. Where a call is from and what was open makes no difference.
+        // With tokens, by needed role: what each proof gets. Where a call is from makes no difference.
         let with_tokens = [(viewer, "??yyy"), (operator, "??-yy"), (admin, "??--y")];
-        for (role, expected) in with_tokens {
-            for is_open_without_tokens in [false, true] {
-                for is_local in [false, true] {
-                    let need = Need { role, is_open_without_tokens };
-                    let found = proofs.map(|proof| match decide(need, Call { proof, is_local }, true) {
-                        Ok(()) => 'y',
-                        Err(Refusal::NoToken | Refusal::UnknownToken) => '?',
-                        Err(Refusal::RoleTooLow { role, needed }) if role < needed => '-',
-                        Err(other) => panic!("{other:?}"),
-                    });
-                    assert_eq!(String::from_iter(found), expected, "{need:?}, local: {is_local}");
-                }
+        for (needed, expected) in with_tokens {
+            for is_local in [false, true] {
+                let found = proofs.map(|proof| match decide(needed, Call { proof, is_local }, true) {
+                    Ok(()) => 'y',
+                    Err(Refusal::NoToken | Refusal::UnknownToken) => '?',
+                    Err(Refusal::RoleTooLow { role, needed }) if role < needed => '-',
+                    Err(other) => panic!("{other:?}"),
+                });
+                assert_eq!(String::from_iter(found), expected, "{needed:?}, local: {is_local}");
             }
         }
         // Without tokens neither role nor proof makes a difference.
-        let without_tokens = [
-            ((false, false), Err(Refusal::OnlyLocal)),
-            ((false, true), Ok(())),
-            ((true, false), Ok(())),
-            ((true, true), Ok(())),
-        ];
-        for ((is_open_without_tokens, is_local), expected) in without_tokens {
-            for role in Role::ALL {
+        for (is_local, expected) in [(false, Err(Refusal::OnlyLocal)), (true, Ok(()))] {
+            for needed in Role::ALL {
                 for proof in proofs {
-                    let need = Need { role, is_open_without_tokens };
                     let call = Call { proof, is_local };
-                    assert_eq!(decide(need, call, false), expected, "{need:?} {call:?}");
+                    assert_eq!(decide(needed, call, false), expected, "{needed:?} {call:?}");
                 }
             }
         }

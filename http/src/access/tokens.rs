@@ -94,6 +94,13 @@ impl Tokens {
         Ok(tokens)
     }
 
+    /// One token, with the name and the role `admin`.
+    pub(super) fn of_admin(secret: &str) -> Self {
+        let known = Known { name: Role::Admin.name().to_owned(), role: Role::Admin };
+        let hash = digest(&SHA256, secret.as_bytes()).as_ref().try_into().ok();
+        Self { by_hash: Vec::from_iter(hash.map(|hash| (hash, known))), by_certificate: Vec::new() }
+    }
+
     /// Whose token this is. Takes equally long whichever it is.
     pub(super) fn find(&self, secret: &[u8]) -> Option<&Known> {
         let hash = digest(&SHA256, secret);

@@ -60,7 +60,11 @@ pub fn document(page: Option<&Page>, content: Option<(&Session, &str)>, source: 
                     div class="field" {
                         label for="token-text" { "Access token" }
                         input id="token-text" type="password" autocomplete="off" required;
-                        p class="note" { "The console's tabs share it until you sign out or close the last one." }
+                        p class="note" {
+                            "Unless you have been given a token, use the one in " code { "/run/strait/token" }
+                            " on the daemon's machine or in its container. "
+                            "The console's tabs share it until you sign out or close the last one."
+                        }
                     }
                     button class="primary" { "Continue" }
                 }

@@ -32,7 +32,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use strait_console::view::{FlowDetails, Overview, Partition, Session, Standing, Worker};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
-use strait_http::{Caller, Need};
+use strait_http::{Caller, Role};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::AuditLog;
@@ -59,8 +59,8 @@ pub(crate) struct Daemon {
     pub(crate) audit: AuditLog,
     /// Documents then have no data, so that everybody may load them.
     pub(crate) needs_token: bool,
-    /// What a route asks of its caller. Pages offer only what the caller may do.
-    pub(crate) need: fn(&Method, Option<&str>) -> Need,
+    /// The role that a route requires. Pages offer only what the caller may do.
+    pub(crate) need: fn(&Method, Option<&str>) -> Role,
 }
 
 #[derive(Clone)]
@@ -146,10 +146,9 @@ fn html(status: StatusCode, text: String) -> Response {
 
 impl Console {
     fn session(&self, Caller { name, role, .. }: Caller) -> Session {
-        let (need, needs_token) = (self.daemon.need, self.daemon.needs_token);
+        let need = self.daemon.need;
         let may_call = move |method: &str, route: &str| {
-            let need = method.parse::<Method>().map(|method| need(&method, Some(route)));
-            need.is_ok_and(|need| role >= need.role || need.is_open_without_tokens && !needs_token)
+            method.parse::<Method>().is_ok_and(|method| role >= need(&method, Some(route)))
         };
         Session {
             name,

@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::SocketAddr;
 use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use strait_http::{Access, AccessError, Server};
+use strait_http::{Access, AccessError, AccessSettings, Server};
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::Configuration;
+use strait_replicator_flow::configuration::{Configuration, Http};
 use strait_replicator_flow::flow::monitor;
 use strait_replicator_flow::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
 use strait_replicator_flow::status::DaemonStatus;
@@ -41,6 +43,8 @@ const STORE_BACKOFF: Duration = Duration::from_millis(100);
 pub enum DaemonError {
     #[error("failed to listen on {listen} (http.listen): {source}")]
     Listen { listen: String, source: io::Error },
+    #[error("failed to create the administrator's token in {} (http.admin_token_file): {source}", path.display())]
+    AdminToken { path: PathBuf, source: io::Error },
     #[error("http: {0}")]
     Access(#[from] AccessError),
     #[error("failed to start the thread of flow {flow}: {source}")]
@@ -66,6 +70,18 @@ pub struct DaemonOptions {
     pub log: Option<Arc<dyn ProcessLog>>,
 }
 
+/// Decides who may call the server that listens at `address`.
+fn access(http: &Http, address: SocketAddr) -> Result<Access, DaemonError> {
+    let admin_token = http.admin_token();
+    if let Some(file) = &admin_token {
+        file.prepare(address).map_err(|source| DaemonError::AdminToken { path: file.0.clone(), source })?;
+    }
+    if !http.has_tokens() && !address.ip().is_loopback() {
+        warn!(%address, "other machines get only probes and metrics; set http.tokens_file to give them REST and the console");
+    }
+    Ok(Access::new(AccessSettings { admin_token, ..http.access() }, rest::access::need)?)
+}
+
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile. `started` is called once flows
 /// and HTTP server run, whether or not clusters answer.
 pub async fn replicate(
@@ -80,10 +96,7 @@ pub async fn replicate(
     let failed = |source| DaemonError::Listen { listen: listen.clone(), source };
     // First of all: the address may be that of another daemon, whose flows continue.
     let server = Server::bind(&listen).await.map_err(failed)?;
-    let access = Access::new(configuration.http.access(), rest::access::need)?;
-    if configuration.http.tokens_file.is_none() && !server.address().ip().is_loopback() {
-        warn!(%listen, "anyone who reaches http.listen can read the status, sync groups and drain workers; set http.tokens_file to restrict access");
-    }
+    let access = access(&configuration.http, server.address())?;
     tokio::pin!(shutdown);
     let store = tokio::select! {
         store = open_store(&configuration.data_dir) => store,

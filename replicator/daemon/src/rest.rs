@@ -149,7 +149,7 @@ impl FromRef<Sources> for HealthSource {
 pub(crate) fn router(sources: Sources, registry: Registry) -> Router {
     let (live, ready) = (sources.status.clone(), sources.status.clone());
     let (connect, status) = (sources.connect.clone(), sources.status.clone());
-    let needs_token = sources.control.configuration().http.tokens_file.is_some();
+    let needs_token = sources.control.configuration().http.has_tokens();
     let blocking = Blocking::new();
     let large = from_fn_with_state(blocking.clone(), large_routes);
     let shown = console::Daemon {

@@ -5,15 +5,21 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use rustls::pki_types::CertificateDer;
 use strait_client::{Secret, SecretSource, Store};
-use strait_http::{is_https, system_authorities};
+use strait_http::{AdminTokenFile, is_https, system_authorities};
 
 use super::address::Given;
 use crate::Failure;
 use crate::contexts::Context;
 
+/// A command in the daemon's container, or in one of its hooks, has the variable with which the daemon was started.
+const ADMIN_TOKEN_VARIABLE: &str = "STRAIT_HTTP__ADMIN_TOKEN_FILE";
+/// Where the systemd unit puts the administrator's token.
+const ADMIN_TOKEN_FILE: &str = "/run/strait/token";
+
 #[derive(clap::Args)]
 pub(super) struct Credentials {
-    /// File that contains the bearer token for the replicator's REST API.
+    /// File that contains the bearer token for the replicator's REST API. Default: the administrator's token, for the
+    /// replicator on this machine.
     #[arg(long, global = true, env = "STRAIT_TOKEN_FILE", value_name = "FILE")]
     token_file: Option<PathBuf>,
     /// PEM file with the CA certificates to trust for https. Default: the system's certificates.
@@ -34,9 +40,11 @@ impl Credentials {
         }
     }
 
-    /// The header with the token, if there is one.
-    pub(super) fn authorization(&self) -> Result<Option<Secret>, Failure> {
-        let Some(file) = &self.token_file else { return Ok(None) };
+    /// The header with the token for `address`, if there is one.
+    pub(super) fn authorization(&self, address: &str) -> Result<Option<Secret>, Failure> {
+        let Some(file) = self.token_file.clone().or_else(|| admin_token_file(address)) else {
+            return Ok(None);
+        };
         let token = SecretSource::File(file.clone()).read().map_err(|error| Failure::Failed(error.into()))?;
         let token = token.expose().trim();
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -66,4 +74,10 @@ impl Credentials {
         }
         Ok(found)
     }
+}
+
+/// The token of this machine's daemon, if `address` is that daemon's and the user may read it.
+fn admin_token_file(address: &str) -> Option<PathBuf> {
+    let path = std::env::var_os(ADMIN_TOKEN_VARIABLE).unwrap_or_else(|| ADMIN_TOKEN_FILE.into());
+    Some(AdminTokenFile(path.into())).filter(|file| file.is_for(address)).map(|file| file.0)
 }

@@ -87,7 +87,8 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) fn new(address: String, credentials: &Credentials) -> Result<Self, Failure> {
-        let (authorization, authorities) = (credentials.authorization()?, credentials.authorities(&address)?);
+        let (authorization, authorities) =
+            (credentials.authorization(&address)?, credentials.authorities(&address)?);
         Ok(Self { address, authorization, authorities })
     }
 

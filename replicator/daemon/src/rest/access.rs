@@ -1,25 +1,23 @@
 //! Who may call which route.
 
 use axum::http::Method;
-use strait_http::{Need, Role};
+use strait_http::Role;
 
-/// What a route asks of its caller, by its path as it is in the router.
-pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
+/// The role that a route requires, by its path as it is in the router.
+pub(crate) fn need(method: &Method, path: Option<&str>) -> Role {
     let path = path.unwrap_or_default();
     // The log can name hosts, principals and files that no other route shows.
     if path == "/v1/log" {
-        return Need { role: Role::Admin, is_open_without_tokens: false };
+        return Role::Admin;
     }
     if method == Method::GET {
-        return Need { role: Role::Viewer, is_open_without_tokens: true };
+        return Role::Viewer;
     }
     let action = path.rsplit(['/', ':']).next().unwrap_or_default();
     match (method, path) {
         // It only reads.
         (&Method::POST, "/v1/flows/{flow}/offsets:translate" | "/v1/flows/{flow}/readiness:evaluate")
-        | (&Method::PUT, "/connector-plugins/{plugin}/config/validate") => {
-            Need { role: Role::Viewer, is_open_without_tokens: true }
-        }
+        | (&Method::PUT, "/connector-plugins/{plugin}/config/validate") => Role::Viewer,
         (
             &Method::POST,
             "/v1/flows/{flow}/groups:sync"
@@ -28,11 +26,11 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
             | "/v1/flows/{flow}/verifications/{verification}/pause"
             | "/v1/flows/{flow}/verifications/{verification}/resume"
             | "/v1/workers/{worker}/drain",
-        ) => Need { role: Role::Operator, is_open_without_tokens: true },
-        (_, "/v1/config:reset") => Need { role: Role::Admin, is_open_without_tokens: false },
+        ) => Role::Operator,
+        (_, "/v1/config:reset") => Role::Admin,
         // How a flow or a topic runs.
         (&Method::POST, _) if ["pause", "resume", "restart", "limit", "reset", "skip"].contains(&action) => {
-            Need { role: Role::Operator, is_open_without_tokens: false }
+            Role::Operator
         }
         // At which side clients work.
         (&Method::POST, _)
@@ -42,15 +40,15 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
             ]
             .contains(&action) =>
         {
-            Need { role: Role::Operator, is_open_without_tokens: false }
+            Role::Operator
         }
-        (&Method::PUT, "/v1/log-level") => Need { role: Role::Operator, is_open_without_tokens: false },
+        (&Method::PUT, "/v1/log-level") => Role::Operator,
         // The same in Kafka Connect's way.
         (
             &Method::PUT,
             "/connectors/{name}/pause" | "/connectors/{name}/resume" | "/connectors/{name}/stop",
-        ) => Need { role: Role::Operator, is_open_without_tokens: false },
-        _ => Need { role: Role::Admin, is_open_without_tokens: false },
+        ) => Role::Operator,
+        _ => Role::Admin,
     }
 }
 
@@ -60,39 +58,38 @@ mod tests {
 
     #[test]
     fn every_kind_of_route_has_its_role() {
-        for (request, role, is_open_without_tokens) in [
-            ("GET /v1/flows", Role::Viewer, true),
-            ("GET /v1/unknown", Role::Viewer, true),
-            ("GET /metrics", Role::Viewer, true),
-            ("POST /v1/flows/{flow}/offsets:translate", Role::Viewer, true),
-            ("POST /v1/flows/{flow}/readiness:evaluate", Role::Viewer, true),
-            ("PUT /connector-plugins/{plugin}/config/validate", Role::Viewer, true),
-            ("POST /v1/flows/{flow}/groups:sync", Role::Operator, true),
-            ("POST /v1/flows/{flow}/groups/{group}/sync", Role::Operator, true),
-            ("POST /v1/workers/{worker}/drain", Role::Operator, true),
-            ("POST /v1/flows/{flow}/verify", Role::Operator, true),
-            ("POST /v1/flows/{flow}/verifications/{verification}/pause", Role::Operator, true),
-            ("POST /v1/flows/{flow}/pause", Role::Operator, false),
-            ("POST /v1/flows/{flow}/topics/{topic}/skip", Role::Operator, false),
-            ("POST /v1/flows/{flow}/failover", Role::Operator, false),
-            ("POST /v1/flows/{flow}/operation/abort", Role::Operator, false),
-            ("PUT /connectors/{name}/stop", Role::Operator, false),
-            ("POST /connectors/{name}/restart", Role::Operator, false),
-            ("POST /v1/flows/{flow}/limit", Role::Operator, false),
-            ("PUT /v1/log-level", Role::Operator, false),
-            ("GET /v1/log", Role::Admin, false),
-            ("POST /v1/config:reset", Role::Admin, false),
-            ("POST /v1/flows/{flow}/topics/{topic}/recopy", Role::Admin, false),
-            ("POST /v1/flows", Role::Admin, false),
-            ("PATCH /v1/flows/{flow}", Role::Admin, false),
-            ("DELETE /v1/flows/{flow}", Role::Admin, false),
-            ("POST /v1/unknown", Role::Admin, false),
+        for (request, role) in [
+            ("GET /v1/flows", Role::Viewer),
+            ("GET /v1/unknown", Role::Viewer),
+            ("GET /metrics", Role::Viewer),
+            ("POST /v1/flows/{flow}/offsets:translate", Role::Viewer),
+            ("POST /v1/flows/{flow}/readiness:evaluate", Role::Viewer),
+            ("PUT /connector-plugins/{plugin}/config/validate", Role::Viewer),
+            ("POST /v1/flows/{flow}/groups:sync", Role::Operator),
+            ("POST /v1/flows/{flow}/groups/{group}/sync", Role::Operator),
+            ("POST /v1/workers/{worker}/drain", Role::Operator),
+            ("POST /v1/flows/{flow}/verify", Role::Operator),
+            ("POST /v1/flows/{flow}/verifications/{verification}/pause", Role::Operator),
+            ("POST /v1/flows/{flow}/pause", Role::Operator),
+            ("POST /v1/flows/{flow}/topics/{topic}/skip", Role::Operator),
+            ("POST /v1/flows/{flow}/failover", Role::Operator),
+            ("POST /v1/flows/{flow}/operation/abort", Role::Operator),
+            ("PUT /connectors/{name}/stop", Role::Operator),
+            ("POST /connectors/{name}/restart", Role::Operator),
+            ("POST /v1/flows/{flow}/limit", Role::Operator),
+            ("PUT /v1/log-level", Role::Operator),
+            ("GET /v1/log", Role::Admin),
+            ("POST /v1/config:reset", Role::Admin),
+            ("POST /v1/flows/{flow}/topics/{topic}/recopy", Role::Admin),
+            ("POST /v1/flows", Role::Admin),
+            ("PATCH /v1/flows/{flow}", Role::Admin),
+            ("DELETE /v1/flows/{flow}", Role::Admin),
+            ("POST /v1/unknown", Role::Admin),
         ] {
             let (method, path) = request.split_once(' ').expect("method and path");
             let method = Method::from_bytes(method.as_bytes()).expect("a method");
-            let need = need(&method, Some(path));
-            assert_eq!((need.role, need.is_open_without_tokens), (role, is_open_without_tokens), "{request}");
+            assert_eq!(need(&method, Some(path)), role, "{request}");
         }
-        assert_eq!(need(&Method::POST, None).role, Role::Admin);
+        assert_eq!(need(&Method::POST, None), Role::Admin);
     }
 }

@@ -18,7 +18,7 @@ use axum::{Json, Router};
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use strait_http::Problem;
+use strait_http::{Caller, Problem};
 use strait_replicator_flow::status::DaemonStatus;
 use strait_replicator_operations::control::{Control, Edit, How};
 
@@ -137,7 +137,9 @@ pub(super) async fn root(State(status): State<DaemonStatus>, request: Request, n
     }
     let target = status.summaries().into_iter().next().map(|flow| flow.target);
     let (version, commit) = (env!("CARGO_PKG_VERSION"), strait_http::commit().unwrap_or("unknown"));
-    let cluster_id = target.and_then(|alias| status.cluster_id(&alias));
+    // This path is open to everybody, because the console's sign-in is there.
+    let is_stranger = request.extensions().get().is_none_or(Caller::is_stranger);
+    let cluster_id = target.filter(|_| !is_stranger).and_then(|alias| status.cluster_id(&alias));
     Json(json!({ "version": version, "commit": commit, "kafka_cluster_id": cluster_id })).into_response()
 }
 

@@ -270,7 +270,7 @@ mod tests {
             assert!(operation["summary"].is_string(), "{name} has no summary");
             let (method, path) = name.split_once(' ').expect("method and path");
             let method = Method::from_bytes(method.to_uppercase().as_bytes()).expect("a method");
-            let role = need(&method, Some(path)).role.name();
+            let role = need(&method, Some(path)).name();
             assert_eq!(operation["security"], json!([{ "token": [role] }]), "{name}");
             let tag = operation["tags"][0].as_str().unwrap_or_default();
             assert!(tags.contains(tag), "{name} has the tag `{tag}`");

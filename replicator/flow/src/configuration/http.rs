@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use strait_client::{ClientIdentity, SecretSource, SecurityError, Store};
-use strait_http::{Access, AccessError, AccessSettings, Certificates, Need, Role, Source};
+use strait_http::{Access, AccessError, AccessSettings, AdminTokenFile, Certificates, Role, Source};
 
 use super::address::is_address;
 use super::cluster::{Keys, Secret};
@@ -20,13 +20,17 @@ keys! {
             /// Address for REST, health checks and metrics.
             listen: String = "127.0.0.1:8080".to_owned(), allowed: LISTEN, example: "\"127.0.0.1:8081\"";
             /// File with the tokens of the allowed callers, one `NAME ROLE SECRET` per line. Roles are viewer, operator and
-            /// admin. Without it, nobody needs a token.
+            /// admin. Without any tokens, every caller on this machine is an admin, and other machines get only probes and metrics.
             tokens_file: Option<PathBuf> = None, allowed: "a file", example: "\"/etc/strait/tokens\"";
+            /// File with one token for the role admin, which every caller then needs except for probes and metrics. The daemon
+            /// creates the file if it is missing, and ignores this key if `tokens_file` is set. The systemd unit, the Compose file
+            /// and the Helm chart set it.
+            admin_token_file: Option<PathBuf> = None, allowed: "a file", example: "\"/run/strait/token\"";
             /// Allows reading `/metrics` without a token, even if `tokens_file` is set.
             open_metrics: bool = false, example: "true";
             /// Host names that callers may use for this server, such as a proxy's name. A call to any other name is refused
-            /// unless it has a token. IP addresses and loopback names are always allowed. Without this key, a server on loopback
-            /// allows no further names, and any other server allows all names.
+            /// unless it has a token. IP addresses and loopback names are always allowed. Without this key, a server that is not on
+            /// loopback answers probes and metrics under any name.
             allowed_hosts: Vec<String> = Vec::new(), allowed: HOST, example: "[\"strait.example.com\"]";
             /// Also shows flows as connectors of MirrorMaker 2, in the REST interface of Kafka Connect.
             /// [rest.md](rest.md#kafka-connect) lists the tools that can use it.
@@ -83,12 +87,23 @@ pub(super) fn secret_file(file: PathBuf) -> Source<String> {
 }
 
 impl Http {
-    /// What decides who may call.
+    /// Whether callers need a token.
+    pub fn has_tokens(&self) -> bool {
+        self.tokens_file.is_some() || self.admin_token_file.is_some()
+    }
+
+    /// The administrator's token, if it is in effect.
+    pub fn admin_token(&self) -> Option<AdminTokenFile> {
+        self.admin_token_file.clone().filter(|_| self.tokens_file.is_none()).map(AdminTokenFile)
+    }
+
+    /// What decides who may call, without the administrator's token, which exists only while the daemon runs.
     pub fn access(&self) -> AccessSettings {
         AccessSettings {
             listen: self.listen.clone(),
             allowed_hosts: self.allowed_hosts.clone(),
             tokens: self.tokens_file.clone().map(secret_file),
+            admin_token: None,
             certificates: self
                 .tls
                 .clone()
@@ -112,11 +127,11 @@ impl Http {
         if problems.len() > before {
             return;
         }
-        let need = |_: &_, _: Option<&str>| Need { role: Role::Admin, is_open_without_tokens: false };
+        let need = |_: &_, _: Option<&str>| Role::Admin;
         let shown = |file: Option<&PathBuf>| file.map(|file| file.display().to_string()).unwrap_or_default();
         match Access::new(self.access(), need) {
             Ok(_) => {}
-            Err(AccessError::Tokens(reason)) => {
+            Err(AccessError::Tokens(reason) | AccessError::AdminToken(reason)) => {
                 let (file, allowed) = (shown(self.tokens_file.as_ref()), format!("{USABLE}: {reason}"));
                 problems.push(problem("http.tokens_file", &file, &allowed));
             }
