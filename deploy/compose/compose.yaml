@@ -67,6 +67,10 @@ services:
       east: { condition: service_healthy }
       west: { condition: service_healthy }
     volumes: ["./strait.toml:/etc/strait/strait.toml:ro"]
+    # Each start creates a new token. To sign in to the console, print it: docker compose exec strait cat /run/strait/token
+    environment:
+      STRAIT_HTTP__ADMIN_TOKEN_FILE: /run/strait/token
+    tmpfs: ["/run/strait:uid=65534,gid=65534,mode=0700"]
     restart: on-failure
     read_only: true
     cap_drop: [ALL]

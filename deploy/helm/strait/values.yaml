@@ -54,7 +54,7 @@ resources:
   # `limits.memory_bytes` counts for each flow and shard.
   limits: { memory: 1Gi }
 
-# Without `http.tokens_file` REST needs no token, so only these reach it. Prometheus in another namespace:
+# Only these reach the HTTP port, where metrics need no token unless `http.tokens_file` is set. Prometheus in another namespace:
 # - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
 networkPolicy:
   enabled: true
@@ -68,7 +68,7 @@ podMonitor:
   interval: 15s
   # http or https. If this is empty, the value `https` decides.
   scheme: ""
-  # The key of a Secret that holds a token with the role `viewer`, such as { name: strait-scrape, key: token }.
+  # With `http.tokens_file`, the key of a Secret that holds a token with the role `viewer`, such as { name: strait-scrape, key: token }.
   tokenSecret: {}
   # As in a PodMonitor. Prometheus connects to the pod's IP address, so set `serverName` to a name in the certificate.
   tlsConfig: {}

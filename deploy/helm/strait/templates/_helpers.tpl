@@ -9,6 +9,10 @@
 {{- .Values.fullnameOverride | default $full | trunc 52 | trimSuffix "-" -}}
 {{- end -}}
 
+{{- define "strait.adminTokenSecret" -}}
+{{ include "strait.fullname" . }}-admin-token
+{{- end -}}
+
 {{- define "strait.selector" -}}
 app.kubernetes.io/name: {{ include "strait.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -27,6 +27,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: STRAIT_HTTP__LISTEN
               value: "0.0.0.0:8080"
+            - name: STRAIT_HTTP__ADMIN_TOKEN_FILE
+              value: /run/strait/token
             - name: STRAIT_CACHE_DIR
               value: /var/cache/strait
             {{- range $index, $secret := (.Values.hooks).urlSecrets }}
@@ -41,6 +43,7 @@ spec:
           {{- end }}
           volumeMounts:
             - { name: config, mountPath: /etc/strait/config, readOnly: true }
+            - { name: admin-token, mountPath: /run/strait, readOnly: true }
             - { name: cache, mountPath: /var/cache/strait }
             {{- range $index, $name := .Values.secretFiles }}
             - { name: secret-{{ $index }}, mountPath: "/etc/strait/secrets/{{ $name }}", readOnly: true }
@@ -52,6 +55,8 @@ spec:
       volumes:
         - name: config
           secret: { secretName: {{ include "strait.fullname" . | quote }} }
+        - name: admin-token
+          secret: { secretName: {{ include "strait.adminTokenSecret" . | quote }} }
         - name: cache
           emptyDir: {}
         {{- range $index, $name := .Values.secretFiles }}
