@@ -108,6 +108,13 @@ def secret_file(reference: Any) -> str:
     return str(path)
 
 
+def in_pod(pod: Any, *arguments: str) -> str:
+    """Runs a command of Strait as `kubectl exec` would, with the pod's variable for the administrator's token."""
+    variable = "STRAIT_HTTP__ADMIN_TOKEN_FILE"
+    path = os.path.abspath(pod["metadata"]["name"] + variables(pod)[variable])
+    return run("env", f"{variable}={path}", STRAIT, *arguments, "--address", POD)
+
+
 def assert_scraped(name: str) -> None:
     """Translates the PodMonitor into a job, in place of the operator, and lets Prometheus scrape the pod."""
     [endpoint] = get("podmonitor", name)["spec"]["podMetricsEndpoints"]
@@ -158,8 +165,14 @@ def two_replicas_are_installed_with_monitoring() -> None:
     until("the second pod exists", lambda: get("pod", "on-1"))
     Path("rules.json").write_text(json.dumps(get("prometheusrule", "on")["spec"]))
     run("promtool", "check", "rules", "rules.json")
+    token = cluster.secret("on-admin-token")["token"]
     with ready(pod):
         assert_scraped("on")
+        assert_refused("401", lambda: fetch(f"http://{POD}/v1/flows"))
+        assert "east--west" in fetch("--oauth2-bearer", token, f"http://{POD}/v1/flows")
+        assert "east--west" in in_pod(pod, "status", "flows")
+    run("helm", "upgrade", "on", CHART, "--reuse-values")
+    assert cluster.secret("on-admin-token")["token"] == token
 
 
 def pods_get_their_service_account() -> None:
@@ -206,10 +219,11 @@ def arguments_and_hooks_arrive_unchanged() -> None:
     server, path, text = f"http://127.0.0.1:{HOOK_PORT}", "/a,b?$$&$(STRAIT_INSTANCE_ID)", '{{ .Chart }}: "$$" #'
     create_secret("chat", f"--from-literal=url={server}/confidential")
     hooks = {"urls": [server + path], "scripts": {"record": f"#!/bin/sh\necho \"$1\" '{text}' >> events\n"}}
-    with ready(install("hooks", example("Arguments and hooks"), hooks=hooks)), hook_server() as calls:
-        flow = ["east--west", "--address", POD, "--yes"]
-        assert_refused("--file-wins", lambda: run(STRAIT, "flow", "delete", *flow))
-        run(STRAIT, "flow", "promote", *flow, "--force", "--no-deny-writes", "--quiet=1s")
+    pod = install("hooks", example("Arguments and hooks"), hooks=hooks)
+    with ready(pod), hook_server() as calls:
+        flow = ["east--west", "--yes"]
+        assert_refused("--file-wins", lambda: in_pod(pod, "flow", "delete", *flow))
+        in_pod(pod, "flow", "promote", *flow, "--force", "--no-deny-writes", "--quiet=1s")
     events = ["writes_closed", "writes_opened", "groups_moved"]
     assert calls == {(called, event) for called in [path, "/confidential"] for event in events}, calls
     assert set(Path("events").read_text().splitlines()) == {f"{event} {text}" for event in events}
@@ -223,8 +237,9 @@ def other_formats_of_the_configuration_run() -> None:
         "east->west.enabled=true\nreplication.factor=1\n",
     }
     for name, config in configurations.items():
-        with ready(install(name, config=config, configFormat=name)):
-            assert "east--west" in run(STRAIT, "flow", "list", "--address", POD)
+        pod = install(name, config=config, configFormat=name)
+        with ready(pod):
+            assert "east--west" in in_pod(pod, "status", "flows")
 
 
 def selected_pods(labels: dict[str, str]) -> list[Any]:
@@ -239,7 +254,7 @@ def gateway_pod(name: str) -> Any:
 
 
 def variables(pod: Any) -> dict[str, str]:
-    return {variable["name"]: variable["value"] for variable in pod["spec"]["containers"][0]["env"]}
+    return {variable["name"]: variable.get("value", "") for variable in pod["spec"]["containers"][0]["env"]}
 
 
 def gateways_and_daemons_are_selected_apart() -> None:
@@ -312,7 +327,16 @@ def wrong_values_are_refused() -> None:
         assert_refused(reason, partial(install, "wrong", values))
 
 
-def released_charts_upgrade_to_the_same_pods() -> None:
+def without_admin_token(spec: Any) -> Any:
+    """Removes the variable and the volume of the administrator's token from a pod's spec."""
+    [container] = spec["containers"]
+    for entries in [container["env"], container["volumeMounts"], spec["volumes"]]:
+        [token] = [entry for entry in entries if entry["name"] in ("STRAIT_HTTP__ADMIN_TOKEN_FILE", "admin-token")]
+        entries.remove(token)
+    return spec
+
+
+def released_charts_upgrade_to_the_same_pods_with_a_token() -> None:
     releases = [commit for commit in RELEASES if run("git", "-C", ROOT, "ls-tree", commit, "deploy/helm")]
     assert releases
     for commit in releases:
@@ -340,7 +364,7 @@ def released_charts_upgrade_to_the_same_pods() -> None:
         before = get("statefulset", name)["spec"]["template"]["spec"]
         for option in ["--reuse-values", "--values=values.json"]:
             run("helm", "upgrade", name, CHART, option)
-            after = get("statefulset", name)["spec"]["template"]["spec"]
+            after = without_admin_token(get("statefulset", name)["spec"]["template"]["spec"])
             assert after == before, (commit, before, after)
         run("helm", "uninstall", name)
 
@@ -374,7 +398,7 @@ def main() -> None:
             gateways_and_daemons_are_selected_apart,
             gateways_get_a_range_of_ports_or_one,
             wrong_values_are_refused,
-            released_charts_upgrade_to_the_same_pods,
+            released_charts_upgrade_to_the_same_pods_with_a_token,
             a_gateway_serves_clients,
         ]:
             test()
