@@ -31,7 +31,8 @@ impl Broker {
         std::fs::write(&keys, KEYS).expect("written");
         let settings = format!(
             "listeners=SASL_PLAINTEXT://127.0.0.1:0\nadvertised.listeners=SASL_PLAINTEXT://kafka.invalid:0\n\
-             sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file://{}\n",
+             sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file://{}\n\
+             sasl.oauthbearer.allow.unverified.audience=true\nsasl.oauthbearer.allow.unverified.issuer=true\n",
             keys.display()
         );
         std::fs::write(folder.path().join("server.properties"), settings).expect("written");

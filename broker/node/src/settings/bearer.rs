@@ -66,30 +66,26 @@ impl Settings {
         Ok(BearerSettings { trust, rules })
     }
 
-    /// Refuses a claim without an expected value if `allow` is set to false. Kafka 4.4 also refuses it by default, which would
-    /// stop brokers with existing files.
+    /// Refuses a claim without an expected value unless `allow` is true, as Kafka 4.4 does. The same keys may also sign tokens
+    /// for other services or tenants.
     fn check_unverified(
         &self,
         listener: &str,
         allow: FlagKey,
         expected: TextKey,
     ) -> Result<(), SettingError> {
-        match self.text_of_mechanism(listener, Mechanism::OauthBearer, allow) {
-            Some(value) if value.eq_ignore_ascii_case("false") => Err(SettingError {
-                key: allow.name().to_owned(),
-                value: value.to_owned(),
-                allowed: format!("listener {listener}: set {}, or set this key to true", expected.name()),
-            }),
-            Some(_) => Ok(()),
-            None => {
-                tracing::warn!(
-                    listener,
-                    "{} is not set, so OAUTHBEARER tokens are accepted with any value for that claim",
-                    expected.name()
-                );
-                Ok(())
-            }
+        let given = self.text_of_mechanism(listener, Mechanism::OauthBearer, allow);
+        if given.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            return Ok(());
         }
+        Err(SettingError {
+            key: expected.name().to_owned(),
+            value: String::new(),
+            allowed: format!(
+                "listener {listener}: OAUTHBEARER requires the value that tokens must have; to accept any value, set {}=true",
+                allow.name()
+            ),
+        })
     }
 
     fn token_trust(&self, listener: &str) -> Result<TokenTrust, SettingError> {
@@ -121,6 +117,8 @@ mod tests {
     use super::*;
 
     const KEYS: &str = SASL_OAUTHBEARER_JWKS_ENDPOINT_URL.name();
+    const AUDIENCE: (&str, &str) = (SASL_OAUTHBEARER_EXPECTED_AUDIENCE.name(), "kafka");
+    const ISSUER: (&str, &str) = (SASL_OAUTHBEARER_EXPECTED_ISSUER.name(), "me");
 
     fn bearer(pairs: &[(&str, &str)]) -> Result<BearerSettings, SettingError> {
         let mut settings = Settings::new(PathBuf::new(), "127.0.0.1:9092".to_owned());
@@ -133,11 +131,11 @@ mod tests {
     #[test]
     fn keys_are_in_a_file() {
         for url in ["file:/etc/keys.json", "file:///etc/keys.json"] {
-            let trust = bearer(&[(KEYS, url)]).expect("valid").trust;
+            let trust = bearer(&[(KEYS, url), AUDIENCE, ISSUER]).expect("valid").trust;
             assert_eq!(trust, TokenTrust::File(PathBuf::from("/etc/keys.json")));
         }
         for url in ["", "https://issuer/keys", "file:keys.json"] {
-            assert!(bearer(&[(KEYS, url)]).is_err(), "{url}");
+            assert!(bearer(&[(KEYS, url), AUDIENCE, ISSUER]).is_err(), "{url}");
         }
     }
 
@@ -150,13 +148,16 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_needs_an_expected_value_if_unverified_ones_are_forbidden() {
-        for claim in ["audience", "issuer"] {
+    fn a_claim_needs_an_expected_value_unless_unverified_ones_are_allowed() {
+        for (claim, other) in [("audience", ISSUER), ("issuer", AUDIENCE)] {
             let allow = format!("sasl.oauthbearer.allow.unverified.{claim}");
             let expected = format!("sasl.oauthbearer.expected.{claim}");
-            assert_eq!(bearer(&[(KEYS, "file:/keys"), (&allow, "false")]).expect_err(claim).key, allow);
-            bearer(&[(KEYS, "file:/keys"), (&allow, "true")]).expect(claim);
-            bearer(&[(KEYS, "file:/keys"), (&allow, "false"), (&expected, "me")]).expect(claim);
+            let with = |key: &str, value| bearer(&[(KEYS, "file:/keys"), other, (key, value)]);
+            assert_eq!(bearer(&[(KEYS, "file:/keys"), other]).expect_err(claim).key, expected);
+            assert_eq!(with(&allow, "false").expect_err(claim).key, expected);
+            assert_eq!(with(&expected, "").expect_err(claim).key, expected);
+            with(&allow, "true").expect(claim);
+            with(&expected, "me").expect(claim);
         }
     }
 

@@ -38,9 +38,9 @@ keys! {
         SASL_ENABLED_MECHANISMS: TextKey = "sasl.enabled.mechanisms", Kind::Texts, Some("GSSAPI");
         /// Login modules, with the users of PLAIN.
         SASL_JAAS_CONFIG: TextKey = "sasl.jaas.config", Kind::Password, None;
-        /// If this is set to false, a listener with a file of keys needs an expected audience.
+        /// Unless this is true, a listener with a file of keys needs an expected audience.
         SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE: FlagKey = "sasl.oauthbearer.allow.unverified.audience", Kind::Boolean, Some("false");
-        /// If this is set to false, a listener with a file of keys needs an expected issuer.
+        /// Unless this is true, a listener with a file of keys needs an expected issuer.
         SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER: FlagKey = "sasl.oauthbearer.allow.unverified.issuer", Kind::Boolean, Some("false");
         /// How far the clock of a token's issuer may differ.
         SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS: NumberKey = "sasl.oauthbearer.clock.skew.seconds", SIZE, Some("30");
