@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -97,6 +98,20 @@ fn systemd_learns_how_a_daemon_is() {
         service.signal("TERM");
         service.expect("STOPPING=1\n");
         assert!(service.process.wait().expect("it ends").success(), "{arguments:?}");
+    }
+}
+
+#[test]
+fn only_its_user_can_read_the_metadata_of_a_broker() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let data = folder.path().to_str().expect("UTF-8");
+    let log = folder.path().join("__cluster_metadata-0/00000000000000000000.log");
+    for origin in ["new", "of an earlier version"] {
+        let sockets = tempfile::tempdir().expect("a folder");
+        let service = Service::start(sockets.path(), &["broker", "--data", data, "--listen", "127.0.0.1:0"]);
+        service.expect("READY=1\n");
+        assert_eq!(fs::metadata(&log).expect("a log").permissions().mode() & 0o777, 0o600, "{origin}");
+        fs::set_permissions(&log, fs::Permissions::from_mode(0o644)).expect("a mode");
     }
 }
 

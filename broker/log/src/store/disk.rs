@@ -4,7 +4,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -36,7 +36,9 @@ impl Store for DiskStore {
     }
 
     fn open_to_write(&self, path: &Path) -> io::Result<Arc<dyn StoreFile>> {
-        let file = OpenOptions::new().create(true).truncate(false).write(true).read(true).open(path)?;
+        // The metadata log has SCRAM credentials and passwords, and the other logs have records that ACLs protect.
+        let file =
+            OpenOptions::new().create(true).truncate(false).write(true).read(true).mode(0o600).open(path)?;
         Ok(Arc::new(DiskFile(file)))
     }
 

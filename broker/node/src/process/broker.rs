@@ -85,6 +85,9 @@ pub async fn run_on(
         None => data_folder::check(store.as_ref(), &settings.data).map(|()| None)?,
     };
     let _lock = FolderLock::take(&settings.data)?;
+    if let Err(error) = data_folder::restrict_metadata(&settings.data) {
+        tracing::warn!(%error, "failed to set the mode 0600 on the metadata log, so other users may be able to read its credentials");
+    }
     let tasks = TaskWatch::default();
     let health = Health::start(settings.http.as_deref(), &tasks).await;
     let health = health

@@ -1,7 +1,9 @@
 //! The owner of a data folder. Those of Apache Kafka (`log.dirs`) differ only in their metadata: a single node refuses them
 //! before anything in them is changed, since it would find them empty, and remove all their topics.
 
+use std::fs::Permissions;
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use strait_broker_core::metadata::FolderOrigin;
@@ -94,6 +96,24 @@ pub(crate) fn check_joined(store: &dyn Store, folder: &Path) -> Result<FolderOri
 /// Whether the folder has the metadata log of a single node.
 pub(crate) fn is_single_node(store: &dyn Store, folder: &Path) -> Result<bool, DataFolderError> {
     Ok(owner(store, &folder.join(METADATA))? == Owner::ThisBroker)
+}
+
+/// Lets only the owner read the metadata, which has SCRAM credentials and passwords. New files are private from the start, but
+/// those of earlier versions and of `kafka-storage` are not.
+pub(crate) fn restrict_metadata(folder: &Path) -> io::Result<()> {
+    for log in std::fs::read_dir(folder)? {
+        let log = log?;
+        if !log.file_name().to_string_lossy().starts_with(METADATA) {
+            continue;
+        }
+        for file in std::fs::read_dir(log.path())? {
+            let file = file?;
+            if file.file_type()?.is_file() {
+                std::fs::set_permissions(file.path(), Permissions::from_mode(0o600))?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Renames that log once controllers have taken over, to a name that Kafka ignores too.
