@@ -47,11 +47,12 @@ pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(),
     // Each flow has its own connections, so the usual soft limit of 1,024 is too low for 100 flows.
     strait_broker::raise_open_file_limit();
     let configuration = configuration(arguments)?;
-    let mut options = DaemonOptions::default();
-    options.reload = Some(reload(arguments));
-    options.hooks = arguments.hooks.hooks()?;
-    options.file_wins = arguments.file_wins;
-    options.log = Some(log);
+    let options = DaemonOptions {
+        reload: Some(reload(arguments)),
+        hooks: arguments.hooks.hooks()?,
+        file_wins: arguments.file_wins,
+        log: Some(log),
+    };
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .thread_stack_size(STACK_BYTES)

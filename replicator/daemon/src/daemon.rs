@@ -57,7 +57,6 @@ pub enum DaemonError {
 
 /// Options of the process that are not part of the configuration, so that neither a reload nor REST can change them.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct DaemonOptions {
     /// Reads the configuration again, on SIGHUP or by REST.
     pub reload: Option<Reload>,

@@ -31,7 +31,7 @@ pub use strait_replicator_operations::failover::{Hook, HookEvent};
 /// Tests whether a configuration can run on its clusters, as `strait check` does.
 pub mod check {
     pub use strait_replicator_operations::check::{
-        CheckOptions, Finding, Level, MatchingTopic, Report, check as check_configuration,
+        CheckOptions, Level, Report, check as check_configuration,
     };
 }
 
@@ -43,28 +43,18 @@ pub mod drift {
 /// The configuration with every key, as [`replicate`] takes it. The caller reads files and the environment.
 pub mod config {
     pub use strait_replicator_flow::configuration::{
-        AddedHeader, Addresses, ClientAuth, Cluster, Compression, Configuration, DefaultsOf, Delivery,
-        Detail, Flow, GapPadding, Gateway, GatewayTls, GrantType, Http, HttpTls, Isolation, KEYS, Key, Kind,
-        Limits, Mechanism, Metrics, OffsetSyncs, Offsets, OnLoss, OnRefused, Problem, RateLimitHours,
-        RecordCondition, Rename, Sasl, SchemaIdMode, SchemaRegistry, Secret, Start, Timestamps, Tls,
-        TokenProvider, TopicPatterns, TopicSettings, TranslatedParts, USABLE,
+        Cluster, Configuration, Flow, Gateway, KEYS, Key, Kind, Metrics, Problem, Start, TopicPatterns,
+        TopicSettings, USABLE,
     };
     pub use strait_replicator_operations::control::Reload;
 }
 
 /// The status of the daemon and its flows, as REST serves it.
 pub mod status {
-    pub use strait_replicator_flow::status::{
-        AclRuleState, AclStatus, AclsState, AclsStatus, BrokerStatus, ClusterStatus, ConfigState,
-        ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
-        GroupState, GroupStatus, GroupSync, GroupTranslation, Inactive, LedgerEntry, PartitionStatus,
-        PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, SameOffsetsStatus,
-        SchemasState, SchemasStatus, ShiftedRange, Subject, TargetLimit, TopicNotCopied, TopicState,
-        TopicStatus,
-    };
+    pub use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
 }
 
 /// Resuming where MirrorMaker 2 stopped.
 pub mod take_over {
-    pub use strait_replicator_flow::flow::mm2::take_over::{TakeOverError, TakeOverRow, plan as plan_flow};
+    pub use strait_replicator_flow::flow::mm2::take_over::{TakeOverRow, plan as plan_flow};
 }

@@ -163,9 +163,11 @@ impl Machines for Simulated {
             )
         };
         let configuration = read(None).map_err(|problem| anyhow!(problem))?;
-        let mut options = DaemonOptions::default();
-        options.reload = Some(Arc::new(read));
-        options.log = Some(Arc::new(SharedLog));
+        let options = DaemonOptions {
+            reload: Some(Arc::new(read)),
+            log: Some(Arc::new(SharedLog)),
+            ..DaemonOptions::default()
+        };
         self.spawn(Process::Daemon(number), |terminate| async move {
             let status = DaemonStatus::default();
             Ok(strait_replicator::replicate(configuration, options, status, || {}, terminate.notified())
