@@ -68,25 +68,19 @@ pub type TransactionDescriptions = Vec<(String, Result<TransactionDescription, B
 impl Cluster {
     /// All transactions of all coordinators.
     pub async fn list_transactions(&self) -> Result<Vec<TransactionListing>, ClientError> {
-        let mut listed = Vec::new();
-        for coordinator in self.metadata().await.brokers.keys().copied() {
-            let response =
-                retry(self.config().operation_timeout, || self.transactions_of(coordinator)).await?;
-            listed.extend(response.transaction_states.into_iter().map(|found| TransactionListing {
+        let check = |response: &ListTransactionsResponse| {
+            check_code(response.error_code, None).map_err(ClientError::refused::<ListTransactionsRequest>)
+        };
+        let responses = self.call_every_broker(&ListTransactionsRequest::default(), check).await?;
+        let listed = responses.into_iter().flat_map(|(coordinator, response)| {
+            response.transaction_states.into_iter().map(move |found| TransactionListing {
                 transactional_id: found.transactional_id,
                 producer_id: found.producer_id,
                 state: found.transaction_state,
                 coordinator,
-            }));
-        }
-        Ok(listed)
-    }
-
-    async fn transactions_of(&self, coordinator: i32) -> Result<ListTransactionsResponse, ClientError> {
-        let connection = self.connection_to(coordinator).await?;
-        let response = connection.call(&ListTransactionsRequest::default()).await?;
-        check_code(response.error_code, None).map_err(ClientError::refused::<ListTransactionsRequest>)?;
-        Ok(response)
+            })
+        });
+        Ok(listed.collect())
     }
 
     /// The states of some transactions.

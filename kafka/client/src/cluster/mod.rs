@@ -248,7 +248,7 @@ impl Cluster {
     }
 
     /// The control connection to any broker that can be reached.
-    pub(crate) async fn any_broker(&self) -> Result<Connection, ClientError> {
+    pub async fn any_broker(&self) -> Result<Connection, ClientError> {
         let mut metadata = self.metadata().await;
         if metadata.brokers.is_empty() {
             metadata = self.refresh(Some(&[])).await?;

@@ -31,8 +31,7 @@ const TOO_OLD: &str = "the broker does not report authorized operations; this ne
 
 /// One broker is enough, because it answers for the whole cluster.
 pub(crate) async fn any_connection(cluster: &Cluster) -> Result<Connection, String> {
-    let broker = *cluster.metadata().await.brokers.keys().next().ok_or("no broker is known")?;
-    cluster.connection_to(broker).await.map_err(|error| error.to_string())
+    cluster.any_broker().await.map_err(|error| error.to_string())
 }
 
 /// Whether the cluster has such a permission at all. A service without ACLs, such as MSK Serverless, may let nobody alter the cluster

@@ -76,8 +76,8 @@ impl Cluster {
             }
         }
         for (coordinator, groups) in by_coordinator {
-            let connection = self.connection_to(coordinator).await?;
-            for (group, result) in call(&connection, coordinator, &groups).await? {
+            let called = async { call(&self.connection_to(coordinator).await?, coordinator, &groups).await };
+            for (group, result) in self.while_in_cluster(coordinator, called).await? {
                 on_result(group, result);
             }
         }

@@ -8,7 +8,6 @@ use super::GroupResults;
 use super::coordinators::call_in_chunks;
 use crate::cluster::Cluster;
 use crate::error::{BrokerError, ClientError, ConnectionError, check_code};
-use crate::retry::retry;
 
 /// The protocol type of consumer groups; groups of Connect workers, for example, have another.
 const CONSUMER: &str = "consumer";
@@ -69,26 +68,19 @@ impl GroupListing {
 impl Cluster {
     /// All groups of all coordinators.
     pub async fn list_groups(&self) -> Result<Vec<GroupListing>, ClientError> {
-        let mut listed = Vec::new();
-        let brokers = self.refresh(Some(&[])).await?;
-        for broker in brokers.brokers.keys().copied() {
-            let response = retry(self.config().operation_timeout, || self.groups_of(broker)).await?;
-            listed.extend(response.groups.into_iter().map(|group| GroupListing {
-                group_id: group.group_id,
-                protocol_type: group.protocol_type,
-                state: group.group_state,
-                group_type: group.group_type,
-            }));
-        }
+        let check = |response: &ListGroupsResponse| {
+            check_code(response.error_code, None).map_err(ClientError::refused::<ListGroupsRequest>)
+        };
+        let responses = self.call_every_broker(&ListGroupsRequest::default(), check).await?;
+        let groups = responses.into_iter().flat_map(|(_, response)| response.groups);
+        let mut listed = Vec::from_iter(groups.map(|group| GroupListing {
+            group_id: group.group_id,
+            protocol_type: group.protocol_type,
+            state: group.group_state,
+            group_type: group.group_type,
+        }));
         listed.sort_by(|one, other| one.group_id.cmp(&other.group_id));
         Ok(listed)
-    }
-
-    async fn groups_of(&self, broker: i32) -> Result<ListGroupsResponse, ClientError> {
-        let connection = self.connection_to(broker).await?;
-        let response = connection.call(&ListGroupsRequest::default()).await?;
-        check_code(response.error_code, None).map_err(ClientError::refused::<ListGroupsRequest>)?;
-        Ok(response)
     }
 
     /// States and members of classic groups; ConsumerGroupDescribe describes the others. A group that does not exist is

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use strait_client::{ClientError, Cluster};
 use strait_replicator_core::copy::{self, DEFAULT_PRODUCER_EXPIRATION_MS};
 use tracing::{debug, warn};
@@ -50,14 +51,18 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
     old_after_ms
 }
 
+/// Fails only if no broker answers.
 async fn expiration_ms(target: &Cluster) -> Result<Option<i64>, ProbeError> {
-    let mut shortest = None;
-    for id in target.metadata().await.brokers.keys() {
+    let ask = |id| async move {
         let names = [PRODUCER_EXPIRATION, TRANSACTIONAL_EXPIRATION];
-        let values = tokio::time::timeout(TIMEOUT, target.describe_broker_configs(*id, &names)).await??;
+        let values = tokio::time::timeout(TIMEOUT, target.describe_broker_configs(id, &names)).await??;
         let value = values.get(PRODUCER_EXPIRATION).or_else(|| values.get(TRANSACTIONAL_EXPIRATION));
-        let value: Option<i64> = value.and_then(|value| value.parse().ok());
-        shortest = [shortest, value].into_iter().flatten().min();
+        Ok::<Option<i64>, ProbeError>(value.and_then(|value| value.parse().ok()))
+    };
+    let ids = Vec::from_iter(target.metadata().await.brokers.keys().copied());
+    let mut answers = join_all(ids.into_iter().map(ask)).await;
+    match answers.iter().any(Result::is_ok) {
+        true => Ok(answers.into_iter().flatten().flatten().min()),
+        false => answers.pop().unwrap_or(Ok(None)),
     }
-    Ok(shortest)
 }

@@ -43,9 +43,7 @@ fn disk(broker: i32, folder: DescribeLogDirsResult) -> Disk {
 
 /// How far the clock of the active controller is ahead of ours. It tells its time as that of its own last fetch.
 pub(super) async fn clock_ahead(cluster: Cluster) -> Known<f64> {
-    let metadata = cluster.metadata().await;
-    let broker = metadata.brokers.keys().next().ok_or("no broker is known")?;
-    let connection = cluster.connection_to(*broker).await.map_err(|error| error.to_string())?;
+    let connection = cluster.any_broker().await.map_err(|error| error.to_string())?;
     let partitions = vec![PartitionData { partition_index: 0 }];
     let topics = vec![TopicData { topic_name: METADATA_TOPIC.to_owned(), partitions }];
     let asked_ms = unix_ms();
