@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use serde_json::json;
 use strait_client::{ClientConfig, ClientQuotaChange, Cluster, QuotaEntity};
 use strait_cluster_tests::access::Resource;
 use strait_cluster_tests::copied::Pair;
@@ -30,6 +31,12 @@ fn reading_and_describing_is_enough() {
     let plan = Plan::one_flow(&east.open_address(), &west.address(), ".*").with(QUOTAS_AND_USERS);
     let mut strait = Strait::start(world.folder(), &plan).expect("strait");
     let pair = Pair { source: (&east, "granted"), target: (&west, "east.granted"), flow: "east--west" };
+    strait.wait_log("east has an authorizer and west has none", LIMIT).expect("refused");
+    assert!(!topic::names(&west).expect("topics").contains("east.granted"), "everybody could read it");
+    strait
+        .wait_answer("/v1/flows/east--west", |flow| flow["acls"]["state"] == "unauthorized")
+        .expect("shown");
+    strait.change("PATCH", "/v1/flows/east--west", &json!({ "sync_topic_acls": false })).expect("accepted");
     pair.assert_copied(&mut strait, Timestamps::Compared, LIMIT).expect("copied");
     admin::widen(&east, "granted", 3).expect("widened");
     fill(&east, "granted", "record", 100..200);
@@ -38,7 +45,7 @@ fn reading_and_describing_is_enough() {
     strait.wait_state("east--west", "running", LIMIT).expect("running");
     assert!(!topic::names(&west).expect("topics").contains("east.hidden"), "a topic that may not be seen");
     let flow = strait.flow("east--west").expect("the flow");
-    for kind in ["acls", "client_quotas", "scram_users"] {
+    for kind in ["client_quotas", "scram_users"] {
         assert_eq!(flow[kind]["state"], "unauthorized", "{flow}");
     }
     strait.stop(Duration::from_secs(20)).expect("a graceful stop");

@@ -78,7 +78,7 @@ impl Clusters {
             source: source.to_owned(),
             target: target.to_owned(),
             topics: topics.iter().map(|topic| (*topic).to_owned()).collect(),
-            extra: format!("rpo_target_ms = 8000\n{extra}\n"),
+            extra: format!("rpo_target_ms = 8000\nsync_topic_acls = false\n{extra}\n"),
         };
         let sasl = format!(
             "[clusters.named.sasl]\nmechanism = \"PLAIN\"\nusername = \"{user}\"\npassword_file = {password_file:?}"

@@ -55,7 +55,10 @@ impl Setup {
             &west.kafka.open_address(),
             "(ord|pay).*",
         );
-        let strait = Strait::start(&folder, &plan.with("refresh_interval_ms = 200").with(LOGIN))?;
+        let strait = Strait::start(
+            &folder,
+            &plan.with("refresh_interval_ms = 200\nsync_topic_acls = false").with(LOGIN),
+        )?;
         let mut setup = Self { strait, east, west, _world: world };
         setup.wait_copied("east.payments", 10)?;
         setup.wait_copied("east.orders", 10)?;

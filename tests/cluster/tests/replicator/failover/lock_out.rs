@@ -12,6 +12,7 @@ use super::moves::await_records;
 use super::site::{Authorizer, GROUP, PARTITIONS, READ, Site, TOPIC, WRITE, allow};
 
 const DESCRIBE_CONFIGS: i8 = 10;
+const WITHOUT_ACL_SYNC: &str = "sync_topic_acls = false";
 const LOGIN: &str =
     "[clusters.east.sasl]\nmechanism = 'PLAIN'\nusername = 'application'\npassword = 'application-password'";
 
@@ -23,7 +24,8 @@ fn strait_finds_its_own_principal_among_the_producers() -> Result<()> {
     topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
     east.write("orders", "a", 10, false)?;
     let address = east.kafka.application_address().unwrap_or_default();
-    let mut plan = Plan::one_flow(&address, &west.kafka.open_address(), "orders").with(LOGIN);
+    let mut plan =
+        Plan::one_flow(&address, &west.kafka.open_address(), "orders").with(WITHOUT_ACL_SYNC).with(LOGIN);
     plan.cluster_lines.insert("east".to_owned(), "principal = 'User:unmapped'".to_owned());
     // Strait tries this producer before itself, and must deny it again.
     east.create_acls(&[allow("User:accounts", TOPIC, "orders", WRITE)])?;
@@ -44,7 +46,7 @@ fn strait_finds_its_own_principal_among_the_producers() -> Result<()> {
     await_records(&east, "orders", 14)
 }
 
-/// The ACL sync copies no ACL for Write, so the promote creates the first ACL of the remote topic.
+/// Without the ACL sync, the promote creates the first ACL of the remote topic.
 #[test]
 fn a_grant_at_a_cluster_that_is_open_by_default_does_not_lock_strait_out() -> Result<()> {
     for (principal, result) in [("User:application", "passed"), ("User:unmapped", "incomplete")] {
@@ -56,6 +58,7 @@ fn a_grant_at_a_cluster_that_is_open_by_default_does_not_lock_strait_out() -> Re
         east.create_acls(&[allow("User:accounts", TOPIC, "orders", WRITE)])?;
         let address = west.kafka.application_address().unwrap_or_default();
         let mut plan = Plan::one_flow(&east.kafka.open_address(), &address, "orders")
+            .with(WITHOUT_ACL_SYNC)
             .with(&LOGIN.replace("east", "west"));
         plan.cluster_lines.insert("west".to_owned(), format!("principal = '{principal}'"));
         let mut strait = Strait::start(world.folder(), &plan)?;
