@@ -3,6 +3,8 @@
 //! An ACL that the flow did not create at the target is never removed.
 
 mod acl;
+mod by_pattern;
+mod exposure;
 mod own_access;
 mod renaming;
 mod restriction;
@@ -11,10 +13,12 @@ mod subnet;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acl::{ANY_HOST, EVERY_TOPIC, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern};
+pub use by_pattern::ByPattern;
+pub use exposure::{Copies, DefaultAccess, Exposure, Listed, exposures};
 use own_access::Patterns;
 pub use own_access::{AccessTest, OwnAccess};
 pub use restriction::Restriction;
-use restriction::{Restrictions, is_placeholder};
+use restriction::Restrictions;
 pub use subnet::{Subnet, SubnetSupport};
 
 use crate::selection::FlowSelection;
@@ -29,7 +33,7 @@ pub struct AclRules {
 }
 
 /// What both clusters have.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct AclSides<'a> {
     pub source: &'a BTreeSet<TopicAcl>,
     /// Topics of the source that the flow copies.
@@ -40,6 +44,12 @@ pub struct AclSides<'a> {
     /// ACLs that the flow created at the target.
     pub made: &'a BTreeMap<TopicAcl, AclOrigin>,
     pub subnets: SubnetSupport,
+    /// The remote topics that must not be more open than their originals.
+    pub copies: &'a Copies,
+    /// The source is known to let everybody use a topic that has no ACL.
+    pub is_source_open: bool,
+    /// Whether the target decides about one of its ACLs, because the clients of its topics work there.
+    pub is_outdated: &'a dyn Fn(&TopicAcl, &AclOrigin) -> bool,
 }
 
 /// The origin of an ACL that a flow created.
@@ -83,11 +93,18 @@ pub struct AclPlan {
     pub left_out: BTreeMap<TopicAcl, LeftOut>,
     /// ACLs of the source that the target gets in a narrower form or not at all, because it would read them differently.
     pub restricted: BTreeMap<TopicAcl, Restriction>,
+    /// The copies that only a placeholder keeps closed, each with the name of its original.
+    pub closed: Copies,
 }
 
 impl AclPlan {
-    /// Creates no ACL about which the target decides, because the clients of its topics work there.
-    pub fn leave_to_target(&mut self, is_outdated: impl Fn(&TopicAcl, &AclOrigin) -> bool) {
+    /// Copies no ACL about which the target decides, and opens none of those topics.
+    fn leave_to_target(&mut self, sides: &AclSides<'_>) {
+        let is_outdated = sides.is_outdated;
+        let is_kept = |acl: &TopicAcl| {
+            acl.is_placeholder() && sides.made.get(acl).is_some_and(|origin| is_outdated(acl, origin))
+        };
+        self.remove.retain(|acl| !is_kept(acl));
         let outdated = BTreeSet::from_iter(
             self.create.extract_if(.., |acl, origin| is_outdated(acl, origin)).map(|(acl, _)| acl),
         );
@@ -129,21 +146,14 @@ impl AclRules {
         }
         let wanted: BTreeSet<&TopicAcl> = plan.wanted.values().collect();
         let (mut remove, mut forget) = (BTreeSet::new(), BTreeSet::new());
-        let (of_others, mut missing_own) = (Patterns::of_others(sides, plan.create.keys()), Vec::new());
-        for (remote, origin) in sides.made {
-            // Strait's own ACL goes last, in the pass after the others.
-            if remote.is_for_own_access() && of_others.overlap(&remote.topics) {
-                missing_own
-                    .extend((!sides.target.contains(remote)).then(|| (remote.clone(), origin.clone())));
-                continue;
-            }
+        for (remote, origin) in sides.made.iter().filter(|(remote, _)| !remote.is_for_own_access()) {
             // An ACL whose topics are no longer selected, or have another name now, still guards what was copied.
             if wanted.contains(remote)
                 || !replaced.contains(remote) && origin.is_still_at(sides.source, remote)
             {
                 continue;
             }
-            let is_last_guard = is_placeholder(remote)
+            let is_last_guard = remote.is_placeholder()
                 && !wanted.iter().any(|acl| acl.topics == remote.topics)
                 && sides.source.iter().any(|acl| acl.topics == origin.topics);
             if is_last_guard {
@@ -152,8 +162,21 @@ impl AclRules {
             let gone = if sides.target.contains(remote) { &mut remove } else { &mut forget };
             gone.insert(remote.clone());
         }
+        let mut plan = AclPlan { remove, forget, ..plan };
+        plan.leave_to_target(sides);
+        self.close_copies(&mut plan, sides);
+        // Strait's own ACL goes last, in the pass after the others.
+        let (of_others, mut missing_own) = (Patterns::of_others(sides, plan.create.keys()), Vec::new());
+        for (own, origin) in sides.made.iter().filter(|(remote, _)| remote.is_for_own_access()) {
+            match (of_others.overlap(&own.topics), sides.target.contains(own)) {
+                (true, true) => {}
+                (true, false) => missing_own.push((own.clone(), origin.clone())),
+                (false, true) => _ = plan.remove.insert(own.clone()),
+                (false, false) => _ = plan.forget.insert(own.clone()),
+            }
+        }
         plan.create.extend(missing_own);
-        AclPlan { remove, forget, ..plan }
+        plan
     }
 
     /// The ACLs for WRITE and ALL that clients need at the target. The plan leaves them out: they are for a failover.
@@ -173,7 +196,7 @@ impl AclRules {
             let granted = [acl.operation, Operation::WRITE].map(|operation| {
                 restrictions.apply(acl, TopicAcl { topics: topics.clone(), operation, ..acl.clone() }).0
             });
-            granted.into_iter().find(|granted| !is_placeholder(granted))
+            granted.into_iter().find(|granted| !granted.is_placeholder())
         };
         source.iter().filter(lets_write).filter_map(at_target).collect()
     }

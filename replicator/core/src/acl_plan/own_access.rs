@@ -5,10 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::restriction::NO_HOST;
 use super::{
-    ANY_HOST, AclOrigin, AclPlan, AclRules, AclSides, EVERYBODY, Operation, Permission, Restriction,
-    TopicAcl, TopicPattern,
+    ANY_HOST, AclOrigin, AclPlan, AclRules, AclSides, Operation, Permission, Restriction, TopicAcl,
+    TopicPattern,
 };
 
 /// What happens to Strait's access to a topic when that topic gets its first ACL.
@@ -43,14 +42,7 @@ impl AccessTest {
 
     /// Gives the topic an ACL that applies to no client.
     pub fn first_acl(&self) -> TopicAcl {
-        let (topics, principal) = (TopicPattern::literal(&self.topic), EVERYBODY.to_owned());
-        TopicAcl {
-            topics,
-            principal,
-            host: NO_HOST.to_owned(),
-            operation: Operation::READ,
-            permission: Permission::Deny,
-        }
+        TopicAcl::placeholder(TopicPattern::literal(&self.topic))
     }
 
     pub fn acl_for(&self, principal: &str) -> TopicAcl {
@@ -133,6 +125,12 @@ impl AclRules {
         plan.create.retain(|acl, _| !withheld.contains(&acl.topics));
         for (acl, _) in plan.wanted.iter().filter(|(_, remote)| withheld.contains(&remote.topics)) {
             plan.restricted.insert(acl.clone(), Restriction::WouldLockOut);
+        }
+        for (_, topic) in
+            plan.closed.extract_if(.., |remote, _| withheld.contains(&TopicPattern::literal(remote)))
+        {
+            plan.restricted
+                .insert(TopicAcl::placeholder(TopicPattern::literal(topic)), Restriction::WouldLockOut);
         }
     }
 }

@@ -3,14 +3,22 @@
 use std::collections::BTreeSet;
 
 use super::subnet::{Subnet, SubnetSupport, hosts_overlap};
-use super::{AclRules, EVERYBODY, Operation, Permission, TopicAcl};
+use super::{AclRules, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
 /// The unspecified address, from which no client connects. A DENY for it denies nothing, but its topics count as having an ACL.
-pub(super) const NO_HOST: &str = "0.0.0.0";
+const NO_HOST: &str = "0.0.0.0";
 
-/// Whether an ACL of the target only keeps its topics closed in place of a withheld ALLOW.
-pub(super) fn is_placeholder(acl: &TopicAcl) -> bool {
-    acl.permission == Permission::Deny && acl.host == NO_HOST
+impl TopicAcl {
+    /// An ACL that applies to no client, and only keeps its topics from being open by default.
+    pub fn placeholder(topics: TopicPattern) -> Self {
+        let (principal, host) = (EVERYBODY.to_owned(), NO_HOST.to_owned());
+        Self { topics, principal, host, operation: Operation::READ, permission: Permission::Deny }
+    }
+
+    /// Whether it is a [placeholder](Self::placeholder), or takes the place of a withheld ALLOW in the same way.
+    pub fn is_placeholder(&self) -> bool {
+        self.permission == Permission::Deny && self.host == NO_HOST
+    }
 }
 
 /// Why the target does not get an ACL as the source has it.
@@ -90,7 +98,7 @@ impl<'a> Restrictions<'a> {
 }
 
 /// Whether a DENY takes away a part of what an ALLOW grants with this operation.
-fn limits(deny: &TopicAcl, allow: &TopicAcl, granted: Operation) -> bool {
+pub(super) fn limits(deny: &TopicAcl, allow: &TopicAcl, granted: Operation) -> bool {
     let principals = [deny.principal.as_str(), allow.principal.as_str()];
     (deny.operation == Operation::ALL || granted.grants(deny.operation))
         && (deny.principal == allow.principal || principals.contains(&EVERYBODY))

@@ -73,6 +73,10 @@ struct World {
     target: BTreeSet<TopicAcl>,
     made: BTreeMap<TopicAcl, AclOrigin>,
     subnets: SubnetSupport,
+    copies: Copies,
+    is_source_open: bool,
+    /// The topic of the target to which clients have moved.
+    has_clients_at: Option<&'static str>,
 }
 
 impl World {
@@ -89,6 +93,9 @@ impl World {
             target: &self.target,
             made: &self.made,
             subnets: self.subnets,
+            copies: &self.copies,
+            is_source_open: self.is_source_open,
+            is_outdated: &|acl, _| self.has_clients_at == Some(acl.topics.name.as_str()),
         })
     }
 
@@ -295,9 +302,8 @@ fn what_vanishes_at_the_source_is_removed() {
 #[test]
 fn an_acl_about_which_the_target_decides_is_shown_as_left_out() {
     let [orders, prices] = ["orders", "prices"].map(|topic| allow(literal(topic), Operation::READ));
-    let mut plan =
-        World::new(&["orders", "prices"], &[orders.clone(), prices.clone()]).plan(&rules(identity()));
-    plan.leave_to_target(|acl, _| *acl == orders);
+    let world = World::new(&["orders", "prices"], &[orders.clone(), prices.clone()]);
+    let plan = World { has_clients_at: Some("orders"), ..world }.plan(&rules(identity()));
     assert_eq!(Vec::from_iter(plan.create.keys().chain(plan.wanted.keys())), [&prices; 2]);
     assert_eq!(plan.left_out, [(orders, LeftOut::ClientsAtTarget)].into());
 }
@@ -478,6 +484,92 @@ fn a_failover_grants_all_operations_unless_an_unenforced_deny_limits_one() {
     assert_eq!(granted(SubnetSupport { at_source: true, at_target: true }), [all].into());
 }
 
+fn guarding(source: &[TopicAcl]) -> World {
+    World { copies: [("orders".to_owned(), "orders".to_owned())].into(), ..World::new(&["orders"], source) }
+}
+
+#[test]
+fn a_copy_gets_a_placeholder_if_no_other_acl_closes_it() {
+    let (read, write) =
+        (allow(literal("orders"), Operation::READ), allow(literal("orders"), Operation::WRITE));
+    let placeholder = TopicAcl::placeholder(literal("orders"));
+    for (case, source, is_source_open, of_operator, expected) in [
+        ("nobody may read the original", vec![], false, None, vec![&placeholder]),
+        ("everybody may", vec![], true, None, vec![]),
+        ("its only ACL is not copied", vec![write], true, None, vec![&placeholder]),
+        ("its ACL is copied", vec![read.clone()], false, None, vec![&read]),
+        ("somebody has closed the copy", vec![], false, Some(&read), vec![&read]),
+    ] {
+        let mut world =
+            World { is_source_open, target: of_operator.into_iter().cloned().collect(), ..guarding(&source) };
+        world.settle(&rules(identity()));
+        assert_eq!(Vec::from_iter(&world.target), expected, "{case}");
+        assert!(world.plan(&rules(identity())).is_settled(), "{case}");
+    }
+}
+
+#[test]
+fn a_copy_has_an_acl_at_every_moment_while_those_of_its_original_come_and_go() {
+    let (rules, mut world) = (rules(identity()), guarding(&[]));
+    let (read, placeholder) =
+        (allow(literal("orders"), Operation::READ), TopicAcl::placeholder(literal("orders")));
+    world.settle(&rules);
+    world.source.insert(read.clone());
+    assert_eq!(world.plan(&rules).remove, BTreeSet::new(), "the target may refuse the new ACL");
+    (0..2).for_each(|_| world.settle(&rules));
+    assert_eq!(world.target, [read].into());
+    // The original is deleted together with its ACL, and the copy remains.
+    (world.source, world.topics) = Default::default();
+    world.settle(&rules);
+    assert_eq!(world.target, [placeholder.clone()].into());
+    world.copies.clear();
+    world.has_clients_at = Some("orders");
+    world.settle(&rules);
+    assert_eq!(world.target, [placeholder].into());
+    world.has_clients_at = None;
+    world.settle(&rules);
+    assert_eq!(world.target, BTreeSet::new());
+}
+
+#[test]
+fn a_copy_is_exposed_if_somebody_whom_the_source_refuses_could_read_it() {
+    use Exposure::{HiddenAcls, MissingDeny, NoAcl};
+    use Listed::{Hidden, NoAuthorizer};
+    let acls = |acls: &[&TopicAcl]| Listed::Acls(acls.iter().copied().cloned().collect());
+    let (read, denial) = (allow(prefixed("or"), Operation::READ), deny(literal("orders"), Operation::ALL));
+    let for_all = TopicAcl { principal: EVERYBODY.to_owned(), ..read.clone() };
+    let unknown = DefaultAccess::default();
+    let (open, closed) = (
+        DefaultAccess { is_source_open: true, ..unknown },
+        DefaultAccess { is_target_closed: true, ..unknown },
+    );
+    for (source, target, default, expected) in [
+        (NoAuthorizer, NoAuthorizer, unknown, None),
+        (NoAuthorizer, acls(&[]), unknown, None),
+        (acls(&[]), NoAuthorizer, open, Some(Exposure::NoAuthorizer)),
+        (Hidden, NoAuthorizer, unknown, Some(Exposure::NoAuthorizer)),
+        (acls(&[]), acls(&[]), unknown, Some(NoAcl)),
+        (acls(&[]), acls(&[]), open, None),
+        (acls(&[]), acls(&[]), closed, None),
+        (acls(&[&read]), acls(&[]), open, Some(NoAcl)),
+        (acls(&[&read]), acls(&[&read]), unknown, None),
+        (Hidden, acls(&[]), open, Some(NoAcl)),
+        (Hidden, acls(&[&read]), unknown, None),
+        (acls(&[&read]), Hidden, unknown, Some(HiddenAcls)),
+        (acls(&[&read]), Hidden, closed, None),
+        (
+            acls(&[&for_all, &denial]),
+            acls(&[&for_all]),
+            closed,
+            Some(MissingDeny { principal: denial.principal.clone() }),
+        ),
+        (acls(&[&for_all, &denial]), acls(&[&for_all, &denial]), unknown, None),
+    ] {
+        let found = exposures(&guarding(&[]).copies, &source, &target, default).remove("orders");
+        assert_eq!(found, expected, "{source:?}, {target:?}, {default:?}");
+    }
+}
+
 fn any_acl() -> impl Strategy<Value = TopicAcl> {
     let names = ["orders", "or", "a.orders", "a.or", "secret", "x-orders", "*", "b.t"];
     let name = proptest::sample::select(names.to_vec());
@@ -507,6 +599,24 @@ fn acls() -> impl Strategy<Value = BTreeSet<TopicAcl>> {
 }
 
 proptest! {
+    /// The planner and the ACL sync agree: one pass is enough for every topic to be copied.
+    #[test]
+    fn no_copy_is_exposed_after_a_pass(
+        policy in any_policy(),
+        history in proptest::collection::vec((acls(), any::<bool>()), 1..6),
+    ) {
+        let (rules, mut world) = (rules(policy), World::new(&["or", "x-orders"], &[]));
+        let remote = |topic: &String| rules.selection.policy.remote_topic(&rules.source_alias, topic);
+        world.copies = world.topics.iter().map(|topic| (remote(topic), topic.clone())).collect();
+        for (source, is_source_open) in history {
+            (world.source, world.is_source_open) = (source, is_source_open);
+            world.settle(&rules);
+            let [source, target] = [&world.source, &world.target].map(|acls| Listed::Acls(acls.clone()));
+            let default = DefaultAccess { is_source_open, is_target_closed: false };
+            prop_assert_eq!(exposures(&world.copies, &source, &target, default), BTreeMap::new());
+        }
+    }
+
     /// Through any history: a plan that was applied leaves nothing to do, and what others made stays.
     #[test]
     fn an_applied_plan_leaves_nothing_to_do(

@@ -134,6 +134,20 @@ pub fn feeds_of<'a>(state: &'a State, topic: &'a str) -> impl Iterator<Item = (&
     })
 }
 
+/// Another flow that has brought records to the remote topic which are not those of this flow's source topic. A group has only one
+/// offset for each partition, so an offset of this source would take it past those records.
+pub fn other_source<'a>(route: &Route, copied: &'a CopiedTopic, target: &'a State) -> Option<&'a str> {
+    feeds_of(target, &copied.remote_topic).find_map(|(key, feed)| {
+        let Key::Feed { flow, source_cluster_id, origin_cluster_id, .. } = key else { return None };
+        let is_other = match *source_cluster_id == route.source_cluster_id {
+            true => feed.topic != copied.topic,
+            false => *origin_cluster_id != route.source_cluster_id,
+        };
+        (is_other && *flow != route.flow && feed.remote_topic_id == copied.remote_topic_id)
+            .then_some(flow.as_str())
+    })
+}
+
 /// Whether a topic of the source has records that were first produced to an earlier cluster under the alias of the flow's target.
 pub fn has_records_of_replaced_target(
     route: &Route,
@@ -256,6 +270,23 @@ mod tests {
             conflict.contains("through east--north, and through east--west and then west--north"),
             "{conflict}"
         );
+    }
+
+    #[test]
+    fn only_records_that_are_not_those_of_the_source_topic_make_another_source() {
+        let (own, copied) = (route("east", "west"), feed("east", "orders", 1).of);
+        let renamed = Route { flow: "other".to_owned(), ..own.clone() };
+        for (case, claimed, by, expected) in [
+            ("its own claim", feed("north", "orders", 1), &own, None),
+            ("another cluster", feed("north", "orders", 1), &route("north", "west"), Some("north--west")),
+            ("an earlier remote topic", feed("north", "orders", 2), &route("north", "west"), None),
+            ("its records by another path", feed("east", "orders", 1), &route("north", "west"), None),
+            ("the flow under its former name", feed("east", "orders", 1), &renamed, None),
+            ("another topic of the source", feed("east", "refunds", 1), &renamed, Some("other")),
+        ] {
+            let target = State::restored(vec![claimed.claim(by, &State::default())]);
+            assert_eq!(other_source(&own, &copied, &target), expected, "{case}");
+        }
     }
 
     #[test]

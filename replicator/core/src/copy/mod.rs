@@ -64,7 +64,7 @@ pub use alignment::{Alignment, LateRange, LeftPosition, padded_ranges};
 pub use beginning::Beginning;
 pub use deletions::{PendingDeletions, deletion_obstacle};
 pub use end_search::{EndQuestion, EndSearch};
-pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of, has_records_of_replaced_target};
+pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of, has_records_of_replaced_target, other_source};
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};

@@ -2,7 +2,7 @@
 
 use crate::selection::{PatternError, TopicFilter};
 
-/// The default of `groups_exclude` that matches the groups of sink connectors.
+/// MirrorMaker 2's default exclusion of the groups of sink connectors, which many files repeat.
 const SINK_CONNECTORS: &str = "connect-.*";
 
 /// How a group keeps its progress.
@@ -44,7 +44,7 @@ pub enum NotSyncedReason {
 #[derive(Clone, Debug)]
 pub struct GroupSelection {
     filter: TopicFilter,
-    /// The same without the pattern for sink connectors, which is a default and so not a decision of the user.
+    /// The same without the pattern for sink connectors, which is rarely a decision of the user.
     with_sink_connectors: TopicFilter,
 }
 

@@ -7,8 +7,8 @@ mod configs;
 mod drift;
 // Settings that a target does not take.
 mod refusals;
-// Replicas of topics that are not copies.
-mod internal_replicas;
+// How many replicas new topics get.
+mod replicas;
 // How many topics a target accepts in one request.
 mod request_limit;
 // Inherited configs that decide whether records survive.
@@ -18,8 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use configs::{ConfigRules, DEFAULT_CONFIG_EXCLUDES, DefaultsFrom, is_of_one_cluster};
 pub use drift::{ConfigDrift, DriftKind};
-pub use internal_replicas::internal_replicas;
 pub use refusals::{Attempt, Trial, UnmadeChanges, Verdict};
+pub use replicas::{internal_replicas, remote_replicas};
 pub use request_limit::RequestLimit;
 pub use survival::{BrokerDefaults, RemoteConfigs};
 
@@ -135,7 +135,7 @@ pub const MAX_TOPIC_NAME_LENGTH: usize = 249;
 /// How remote topics are made.
 #[derive(Clone, Debug)]
 pub struct TopicRules {
-    /// -1 leaves it to the target.
+    /// -1 follows the original; see [`remote_replicas`].
     pub replication_factor: i16,
     pub configs: ConfigRules,
 }

@@ -3,11 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::acl_plan::{
-    ANY_HOST, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern,
+    ANY_HOST, ByPattern, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern,
 };
 use strait_replicator_core::selection::TopicFilter;
-
-use super::by_pattern::ByPattern;
 
 /// The prefix of the transactional ids that flows use. They differ between the clusters and do not move.
 const OWN_TRANSACTIONAL_IDS: &str = "strait-";

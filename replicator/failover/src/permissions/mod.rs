@@ -2,8 +2,6 @@
 
 // ACLs of groups and transactional ids, which applications need besides those of their topics.
 mod applications;
-// The ACLs that apply to a name.
-mod by_pattern;
 // ACLs that were changed while clients were away.
 mod changes;
 // Topics that are open to everybody until a move gives them an ACL.
@@ -11,10 +9,11 @@ mod first_acls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
+use strait_replicator_core::acl_plan::{
+    ANY_HOST, ByPattern, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern,
+};
 
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
-use by_pattern::ByPattern;
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
 
@@ -34,7 +33,8 @@ impl Closing {
     /// Finds the topics that no ACL can close, without working out the ACLs for the others.
     pub fn of_open_topics(acls: &BTreeSet<TopicAcl>, topics: &[String]) -> Self {
         let for_everybody = acls.iter().filter(|acl| lets_write(acl) && acl.principal == EVERYBODY);
-        let (is_open, has_acl) = (matcher(for_everybody), matcher(acls.iter()));
+        let (is_open, has_acl) =
+            (matcher(for_everybody), matcher(acls.iter().filter(|acl| !acl.is_placeholder())));
         Self {
             deny: BTreeSet::new(),
             open_to_everybody: topics.iter().filter(|topic| is_open(topic)).cloned().collect(),

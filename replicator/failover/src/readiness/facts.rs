@@ -120,6 +120,8 @@ pub struct AccessFacts {
     pub still_open: Known<Option<String>>,
     /// Permissions for groups and transactional ids that the target lacks; `None` if the flow leaves ACLs to the user.
     pub missing_acls: Option<Known<Vec<MissingAcl>>>,
+    /// The topics that have no ACL at the source, and whose copies a placeholder keeps closed.
+    pub closed_copies: Vec<String>,
     /// The clusters that have an authorizer and do not let Strait change ACLs.
     pub cannot_alter_acls: Vec<String>,
 }

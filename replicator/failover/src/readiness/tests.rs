@@ -83,6 +83,7 @@ fn well() -> Facts {
         is_synced_elsewhere: false,
         access: AccessFacts {
             still_open: Ok(None),
+            closed_copies: Vec::new(),
             missing_acls: Some(Ok(Vec::new())),
             cannot_alter_acls: Vec::new(),
         },

@@ -30,6 +30,11 @@ impl ActiveAtTarget {
         self.others.write_to(remote_topic)
     }
 
+    /// Whether clients work at this remote topic, along whichever flow they have come.
+    pub(super) fn has_clients_at(&self, remote_topic: &str) -> bool {
+        self.has_own_clients || self.has(remote_topic)
+    }
+
     /// Whether the target decides about one of its ACLs. A source whose clients have not moved still decides about those that were
     /// created there.
     pub(super) fn decides_about(&self, acl: &TopicAcl, is_from_source: bool) -> bool {

@@ -65,7 +65,10 @@ mod task;
 // Flows from other clusters to the same target.
 mod third_flows;
 
-pub use acls::{AccessTestError, acl_as_request, subnet_support, test_own_access, topic_acls};
+pub use acls::{
+    AccessTestError, acl_as_request, lacks_authorizer, listed_acls, subnet_support, test_own_access,
+    topic_acls,
+};
 pub use copy::{offers_transactions, padding_codec, records_beyond};
 pub use emptied_source::is_source_emptied;
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};

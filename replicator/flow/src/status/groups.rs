@@ -78,6 +78,8 @@ pub struct TranslatedGroup {
 #[derive(Debug)]
 pub struct TranslatedTopic {
     pub source: Arc<str>,
+    /// Another flow that feeds the remote topic, so that no offset is translated.
+    pub other_source: Option<String>,
     pub partitions: LiteMap<i32, TranslatedPartition>,
 }
 

@@ -1,6 +1,8 @@
 //! Tests whether a configuration can run on its clusters: connections, logins, topics and permissions. It writes nothing,
 //! except a scratch topic for flows with `offsets = "same"`.
 
+// A secured source with a target that has no authorizer.
+mod authorizers;
 // Each bootstrap address and broker.
 mod connections;
 // Whether a target would create the topics of a flow.
@@ -131,6 +133,9 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
                 what,
                 &unanswered(&flow.target),
             ));
+        }
+        if let Some((source, target)) = clusters.get(&flow.source).zip(clusters.get(&flow.target)) {
+            report.findings.extend(authorizers::check(flow, [&source.connected, &target.connected]).await);
         }
         if flow.may_keep_offsets()
             && let Some(alias) =

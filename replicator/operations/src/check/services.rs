@@ -56,7 +56,7 @@ impl Service {
                     "{target} is Amazon MSK, which by default lets everybody use a topic that has no ACL, so the first ACL that Strait copies \
                      to a remote topic locks out the clients that rely on this default"
                 ),
-                "Give these clients ACLs, or set `sync_topic_acls = false`.",
+                "Give these clients ACLs. With `sync_topic_acls = false`, everybody could read the copies.",
             )),
             Self::EventHubs if flow.compression == Compression::Gzip => Some(finding(
                 Level::Warning,

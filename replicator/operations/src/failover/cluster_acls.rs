@@ -1,10 +1,11 @@
 //! Reads the ACLs of topics, groups and transactional ids at a cluster.
 
 use serde::{Deserialize, Serialize};
-use strait_client::{Acl, ClientError, Cluster, ConnectionError, ErrorCode};
+use strait_client::{Acl, ClientError, Cluster};
 use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_flow::configuration::{self, Configuration};
+use strait_replicator_flow::flow::lacks_authorizer;
 
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;
@@ -14,10 +15,7 @@ const TRANSACTIONAL_ID: i8 = 5;
 /// Returns `None` if the cluster has no authorizer, or does not offer the ACL requests, as Azure Event Hubs does not.
 pub(super) async fn read(cluster: &Cluster) -> Result<Option<ClusterAcls>, ClientError> {
     let described = match cluster.describe_acls().await {
-        Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::SECURITY_DISABLED => {
-            return Ok(None);
-        }
-        Err(ClientError::Connection(ConnectionError::Unsupported(_))) => return Ok(None),
+        Err(error) if lacks_authorizer(&error) => return Ok(None),
         described => described?,
     };
     Ok(Some(sorted(described)))

@@ -85,7 +85,7 @@ fn wait_group(strait: &mut Strait, id: &str, state: &str) -> Value {
 }
 
 #[test]
-fn groups_are_synced_whatever_their_id_and_sink_connectors_are_listed() {
+fn groups_are_synced_whatever_their_id_and_excluded_sink_connectors_are_listed() {
     let world = World::enter();
     let [east, west] = [OURS; 2].map(|release| Kafka::start(release).expect("a cluster"));
     create_orders(&east);
@@ -106,13 +106,50 @@ fn groups_are_synced_whatever_their_id_and_sink_connectors_are_listed() {
             .output();
         assert!(shown.as_ref().expect("it ran").status.success(), "{id:?}: {shown:?}");
     }
+    wait_group(&mut strait, "connect-archive", "synced");
+    assert_eq!(at_target("connect-archive"), Some(60));
+    let as_in_mirror_maker = json!({ "groups_exclude": ["console-consumer-.*", "connect-.*", "__.*"] });
+    strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &as_in_mirror_maker).expect("changed");
     let listed = wait_group(&mut strait, "connect-archive", "not_synced");
     assert!(!listed.to_string().contains("connect-local"), "it reads no copied topic: {listed}");
     wait_check(&mut strait, "groups", "warning", &["connect-archive", "remove `connect-.*`"]);
-    let fixed = json!({ "groups_exclude": ["console-consumer-.*", "__.*"] });
-    strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &fixed).expect("changed");
-    wait_group(&mut strait, "connect-archive", "synced");
-    assert_eq!(at_target("connect-archive"), Some(60));
+}
+
+#[test]
+fn no_offset_is_synced_into_a_topic_that_two_sources_feed() {
+    let world = World::enter();
+    let [east, north, west] = [OURS; 3].map(|release| Kafka::start(release).expect("a cluster"));
+    let start = |alias: &str, source: &Kafka| {
+        let mut plan = Plan::one_flow(&source.address(), &west.address(), "orders")
+            .with(OFTEN)
+            .with("rename = 'identity'");
+        (plan.clusters[0].0, plan.flows[0].source) = (alias.to_owned(), alias.to_owned());
+        let folder = world.folder().join(alias);
+        std::fs::create_dir(&folder).expect("a folder");
+        Strait::start(&folder, &plan).expect("strait")
+    };
+    let at_target =
+        || groups::committed(&west, "billing", &[("orders", 0)]).expect("offsets").into_values().next();
+    create_orders(&east);
+    groups::commit(&east, "billing", &[("orders", 0, 10)]).expect("committed");
+    let mut from_east = start("east", &east);
+    wait_group(&mut from_east, "billing", "synced");
+
+    // Neither daemon knows the other's flow.
+    topic::create(&north, "orders", 1, &[]).expect("a topic");
+    fill(&north, "orders", "other", 0..10);
+    groups::commit(&north, "billing", &[("orders", 0, 10)]).expect("committed");
+    let mut from_north = start("north", &north);
+    for (strait, flow, other) in
+        [(&mut from_east, FLOW, "north--west"), (&mut from_north, "north--west", FLOW)]
+    {
+        let reason = format!("{other} has also copied records to orders");
+        let is_left = |answer: &Value| {
+            answer["groups"][0]["state"] == "no_mapping" && answer.to_string().contains(&reason)
+        };
+        strait.wait_answer(&format!("/v1/flows/{flow}/groups"), is_left).expect("shown");
+    }
+    assert_eq!(at_target(), Some(10));
 }
 
 #[test]

@@ -150,6 +150,13 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         ),
         Err(reason) => findings.unknown("whether ACLs can block writes to the source is", reason),
     }
+    if let Some(topic) = facts.access.closed_copies.first() {
+        let (source, count) = (&facts.source.alias, counted(facts.access.closed_copies.len(), "topic"));
+        findings.warning(
+            format!("only super users may use the copies of {count} without an ACL at {source}, such as {topic}"),
+            format!("if {source} lets everybody use such topics, set clusters.{source}.allow_everyone_if_no_acl_found = true"),
+        );
+    }
     if facts.is_synced_elsewhere {
         let found = "another instance syncs topic ACLs, quotas and users, so their state is not known here";
         findings.warning(found.to_owned(), ASK_OTHER_INSTANCE);

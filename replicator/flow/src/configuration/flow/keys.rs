@@ -98,9 +98,11 @@ keys! {
         }
 
         "Topic configs" {
-            /// Replication factor of topics that Strait creates at the target; -1 is the target's default.
+            /// Replication factor of topics that Strait creates at the target. With -1, a remote topic gets that of its original, or
+            /// as many replicas as the target has brokers. The target's default applies if the original has one replica, or if the
+            /// target refuses these numbers.
             replication_factor: i16 = -1, range: 1..=32_767, special: Some(-1),
-                allowed: "-1 (the target's default), or 1 and more", example: "3", is_live: true;
+                allowed: "-1 (as the original), or 1 and more", example: "3", is_live: true;
             /// Copies topic configs to remote topics and keeps them in sync.
             sync_topic_configs: bool = true, example: "false", is_live: true;
             /// Topic configs that are not copied.
@@ -113,7 +115,8 @@ keys! {
 
         "ACLs, quotas and users" {
             /// Copies ACLs of source topics to their remote topics, except for the WRITE permission. ACLs that Strait
-            /// created are deleted when the source no longer has them.
+            /// created are deleted when the source no longer has them. A topic is not copied while its copy would be more open than the
+            /// original. With `false`, Strait also copies a secured source to a target without an authorizer.
             sync_topic_acls: bool = true, example: "false", is_live: true;
             /// Interval at which ACLs are synced.
             acl_interval_ms as "sync_topic_acls_interval_ms": u64 = 10_000, former: Some("acl_interval_ms"),
@@ -156,7 +159,7 @@ keys! {
             /// Consumer groups whose offsets are translated.
             groups: Vec<String> = texts([".*"]), kind: Kind::Patterns, example: "['billing.*']", is_live: true;
             /// Consumer groups to exclude. This key takes precedence over `groups`.
-            groups_exclude: Vec<String> = texts(["console-consumer-.*", "connect-.*", "__.*"]),
+            groups_exclude: Vec<String> = texts(["console-consumer-.*", "__.*"]),
                 kind: Kind::Patterns, example: "['test-.*']", is_live: true;
             /// Commits translated offsets at the target. An offset is never moved back, and never changed while the group
             /// has members at the target.

@@ -1,7 +1,7 @@
 //! Rules made and removed at the target. A rule is remembered before it is made and forgotten after it is removed, so
 //! that one which the flow made is never taken for an operator's.
 
-use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, TopicAcl};
+use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, Permission, TopicAcl};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::error_code::ErrorCode;
 use tracing::info;
@@ -25,10 +25,15 @@ impl AclTask {
             // The others would lock Strait out.
             refused.extend(copied.drain(..).map(|(acl, _)| (acl, error.clone())));
         }
+        // At no moment may an ALLOW be in force without the DENY that limits it.
+        copied.sort_by_key(|(acl, _)| acl.permission == Permission::Allow);
         for rules in copied.chunks(RULES_AT_ONCE) {
             self.create(rules, &mut refused).await?;
         }
-        let remove: Vec<TopicAcl> = plan.remove.iter().cloned().collect();
+        let unguarded = Vec::from_iter(refused.keys().filter(|acl| acl.is_placeholder()));
+        let may_go = |acl: &&TopicAcl| !unguarded.iter().any(|one| acl.topics.covers(&one.topics));
+        let mut remove = Vec::from_iter(plan.remove.iter().filter(may_go).cloned());
+        remove.sort_by_key(|acl| acl.permission == Permission::Deny);
         for rules in remove.chunks(RULES_AT_ONCE) {
             self.remove(rules, &mut refused).await?;
         }

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::{Acl, ClientError, Cluster, Metadata};
+use strait_client::{Acl, ClientError, Cluster, ConnectionError, ErrorCode, Metadata};
 use strait_replicator_core::acl_plan::{
-    Operation, PatternType, Permission, Subnet, SubnetSupport, TopicAcl, TopicPattern,
+    Listed, Operation, PatternType, Permission, Subnet, SubnetSupport, TopicAcl, TopicPattern,
 };
 use strait_replicator_core::copy::Side;
 use strait_replicator_core::state_record::{Key, Value};
@@ -20,6 +20,24 @@ const METADATA_VERSION: &str = "metadata.version";
 /// All rules about topics of a cluster, but for kinds that Kafka does not have yet.
 pub async fn topic_acls(cluster: &Cluster) -> Result<BTreeSet<TopicAcl>, ClientError> {
     Ok(cluster.describe_topic_acls().await?.into_iter().filter_map(topic_acl).collect())
+}
+
+/// The same, or why a cluster that has answered does not list them.
+pub async fn listed_acls(cluster: &Cluster) -> Result<Listed, ClientError> {
+    match topic_acls(cluster).await {
+        Ok(acls) => Ok(Listed::Acls(acls)),
+        Err(error) if lacks_authorizer(&error) => Ok(Listed::NoAuthorizer),
+        Err(ClientError::Broker { error, .. }) if error.code.is_authorization() => Ok(Listed::Hidden),
+        Err(error) => Err(error),
+    }
+}
+
+/// Whether this answer to a request about ACLs means that the cluster has none.
+pub fn lacks_authorizer(error: &ClientError) -> bool {
+    match error {
+        ClientError::Broker { error, .. } => error.code == ErrorCode::SECURITY_DISABLED,
+        error => matches!(error, ClientError::Connection(ConnectionError::Unsupported(_))),
+    }
 }
 
 /// Finds out which clusters support subnets as hosts. They are asked only if one of the source's ACLs names a subnet.

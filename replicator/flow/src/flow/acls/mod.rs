@@ -5,21 +5,24 @@
 mod changes;
 // ACLs and topics of both clusters.
 mod clusters;
+// Whether a cluster is open by default.
+mod defaults;
 // Whether Strait's own access outlasts the first ACL of a topic.
 mod own_access;
 // What is shown of it.
 mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use strait_client::{BrokerError, ClientError, Cluster, ConnectionError};
+use strait_client::{BrokerError, Cluster};
 use strait_failover::way_back::has_moved;
 use strait_replicator_core::acl_plan::{
-    AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, PatternType, TopicAcl,
+    AclOrigin, AclPlan, AclRules, AclSides, Copies, Listed, OwnAccess, PatternType, TopicAcl,
 };
 use strait_replicator_core::copy::Side;
-use strait_wire::error_code::ErrorCode;
+use strait_replicator_core::shares::Shard;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
@@ -31,7 +34,8 @@ use crate::configuration::{self, Flow};
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
 
-pub use clusters::{as_request as acl_as_request, subnet_support, topic_acls};
+pub use clusters::{as_request as acl_as_request, lacks_authorizer, listed_acls, subnet_support, topic_acls};
+pub(super) use defaults::{SourceDefault, is_closed_by_default};
 pub use own_access::{AccessTestError, test_own_access};
 
 /// The test of Strait's own access changes ACLs, so its result is kept for this long.
@@ -45,6 +49,9 @@ type Refused = BTreeMap<TopicAcl, BrokerError>;
 /// Asks for a pass now, and gets the reason if the target may still lack ACLs after it.
 pub(super) type PassRequest = oneshot::Sender<Result<(), String>>;
 
+/// The remote topics that must stay closed, once the planner has listed them. Each change starts a pass.
+pub(super) type GuardedCopies = Option<Arc<Copies>>;
+
 /// What the task is made with.
 pub(super) struct AclContext {
     pub(super) flow: Flow,
@@ -53,6 +60,10 @@ pub(super) struct AclContext {
     pub(super) target: Cluster,
     /// How Strait logs in to the target.
     pub(super) login: configuration::Cluster,
+    pub(super) source_login: configuration::Cluster,
+    pub(super) source_default: SourceDefault,
+    pub(super) shard: Shard,
+    pub(super) copies: watch::Receiver<GuardedCopies>,
     pub(super) state: StateTopic,
     pub(super) made: MadeAcls,
     pub(super) lease: watch::Receiver<Lease>,
@@ -62,14 +73,7 @@ pub(super) struct AclContext {
 /// The state of the rules after a pass that ended early.
 fn state_after(error: &SyncError) -> AclsState {
     match error {
-        SyncError::Source(ClientError::Broker { error, .. })
-        | SyncError::Target(ClientError::Broker { error, .. })
-            if error.code == ErrorCode::SECURITY_DISABLED =>
-        {
-            AclsState::NoAuthorizer
-        }
-        SyncError::Source(ClientError::Connection(ConnectionError::Unsupported(_)))
-        | SyncError::Target(ClientError::Connection(ConnectionError::Unsupported(_))) => {
+        SyncError::Source(error) | SyncError::Target(error) if lacks_authorizer(error) => {
             AclsState::NoAuthorizer
         }
         error if error.is_unauthorized() => AclsState::Unauthorized,
@@ -109,6 +113,7 @@ impl AclTask {
         loop {
             let request = tokio::select! {
                 _ = ticks.tick() => None,
+                Ok(()) = self.context.copies.changed() => None,
                 Some(request) = requests.recv() => Some(request),
             };
             let passed = self.pass().await;
@@ -136,7 +141,8 @@ impl AclTask {
     /// One pass; gives what was planned, and what of it the target refused.
     async fn pass(&mut self) -> Result<(AclPlan, Refused), SyncError> {
         self.must_own()?;
-        let context = &self.context;
+        let listed_copies = self.context.copies.borrow_and_update().clone();
+        let (context, copies) = (&self.context, listed_copies.clone().unwrap_or_default());
         let (source, target, metadata) = tokio::join!(
             clusters::topic_acls(&context.source),
             clusters::topic_acls(&context.target),
@@ -150,7 +156,12 @@ impl AclTask {
             Side::Source => SyncError::Source(error),
             Side::Target => SyncError::Target(error),
         })?;
-        let plan = |copied_to_source: &BTreeMap<TopicAcl, String>, made: &MadeAcls, rules: &AclRules| {
+        let (at_source, listed) = ((&context.source, &context.source_login), Listed::Acls(source.clone()));
+        let is_source_open = context.source_default.is_open(at_source, &context.shard, &listed, &copies);
+        let is_source_open = is_source_open.await.map_err(SyncError::Source)?;
+        let plan = |copied_to_source: &BTreeMap<TopicAcl, String>, context: &AclContext| {
+            let AclContext { flow, rules, made, status, .. } = context;
+            let active = ActiveAtTarget::of(flow, status);
             rules.plan(&AclSides {
                 source: &source,
                 topics: &topics,
@@ -158,18 +169,20 @@ impl AclTask {
                 target: &target,
                 made,
                 subnets,
+                copies: &copies,
+                is_source_open,
+                is_outdated: &|acl, origin| {
+                    active.decides_about(acl, origin.cluster_id == rules.source_cluster_id)
+                },
             })
         };
-        let mut planned = plan(&BTreeMap::new(), &self.context.made, &self.context.rules);
+        let mut planned = plan(&BTreeMap::new(), &self.context);
         if !planned.create.is_empty() {
             let copied_to_source = self.copied_to_source().await?;
-            planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
+            planned = plan(&copied_to_source, &self.context);
         }
-        let active = ActiveAtTarget::of(&self.context.flow, &self.context.status);
-        planned.leave_to_target(|acl, origin| {
-            active.decides_about(acl, origin.cluster_id == self.context.rules.source_cluster_id)
-        });
-        planned.remove.retain(|acl| !self.is_of_moved_topic(acl));
+        // A removal could leave a copy without any ACL, so it waits until the planner has named the copies.
+        planned.remove.retain(|acl| listed_copies.is_some() && !self.is_of_moved_topic(acl));
         self.check_removals(&planned).await?;
         let (first, mut refused) = (planned.first_acls(&target), Refused::new());
         if !first.is_empty() {

@@ -42,8 +42,7 @@ pub async fn test_own_access(
 ) -> Result<OwnAccess, AccessTestError> {
     let Some(test) = AccessTest::of(tester, acls) else { return Ok(OwnAccess::NeedsUnknownPrincipal) };
     let present = acls.iter().filter(|acl| acl.topics.matches(&test.topic)).cloned().collect();
-    let broker = cluster.refresh(Some(&[])).await?.brokers.keys().next().copied().unwrap_or_default();
-    let mut topic = TestTopic { cluster, broker: cluster.connection_to(broker).await?, test, acls: present };
+    let mut topic = TestTopic { cluster, broker: cluster.any_broker().await?, test, acls: present };
     let access = topic.find_access(login.grantable_principal().await.as_deref()).await;
     let removed = topic.remove_acls().await;
     removed.and(access)
@@ -110,15 +109,16 @@ impl TestTopic<'_> {
         Err(AccessTestError::NotApplied(self.test.topic.clone()))
     }
 
-    /// A broker says that a topic is unknown only to those who may describe it.
     async fn may_describe(&self) -> Result<bool, ClientError> {
-        let topic = MetadataRequestTopic { name: Some(self.test.topic.clone()), ..Default::default() };
-        let request = MetadataRequest {
-            topics: Some(vec![topic]),
-            allow_auto_topic_creation: false,
-            ..Default::default()
-        };
-        let topics = self.broker.call(&request).await?.topics;
-        Ok(topics.iter().all(|topic| !ErrorCode(topic.error_code).is_authorization()))
+        may_describe(&self.broker, &self.test.topic).await
     }
+}
+
+/// A broker says that a topic is unknown only to those who may describe it.
+pub(super) async fn may_describe(broker: &Connection, topic: &str) -> Result<bool, ClientError> {
+    let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..Default::default() };
+    let request =
+        MetadataRequest { topics: Some(vec![topic]), allow_auto_topic_creation: false, ..Default::default() };
+    let topics = broker.call(&request).await?.topics;
+    Ok(topics.iter().all(|topic| !ErrorCode(topic.error_code).is_authorization()))
 }

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use strait_client::BrokerError;
-use strait_replicator_core::acl_plan::{AclPlan, TopicAcl};
+use strait_replicator_core::acl_plan::{AclPlan, TopicAcl, TopicPattern};
 use tracing::{info, warn};
 
 use super::{AclTask, Refused, SyncError, state_after};
 use crate::clock::unix_ms;
 use crate::status::{AclRuleState, AclStatus, AclsState, AclsStatus};
+
+const PLACEHOLDER: &str =
+    "no ACL of the source applies to the copy, so this placeholder keeps it from being open by default";
 
 impl AclTask {
     pub(super) fn show_off(&self) {
@@ -20,6 +23,16 @@ impl AclTask {
         let mut rows: Vec<AclStatus> = Vec::new();
         for (acl, remote) in plan.wanted.iter().filter(|(acl, _)| !plan.restricted.contains_key(acl)) {
             rows.push(row(acl, remote, AclRuleState::Missing, refused.get(remote)));
+        }
+        for (remote, topic) in &plan.closed {
+            let [acl, remote] =
+                [topic, remote].map(|name| TopicAcl::placeholder(TopicPattern::literal(name)));
+            let row = row(&acl, &remote, AclRuleState::Missing, refused.get(&remote));
+            rows.push(if row.reason.is_empty() {
+                AclStatus { reason: PLACEHOLDER.to_owned(), ..row }
+            } else {
+                row
+            });
         }
         for (acl, restriction) in &plan.restricted {
             let reason = restriction.to_string();

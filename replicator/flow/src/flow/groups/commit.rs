@@ -47,7 +47,16 @@ impl GroupTask {
                     });
                     (&**remote, places)
                 });
-            (group.id.clone(), sync_group(wanted, &target))
+            let mut outcome = sync_group(wanted, &target);
+            let shared =
+                group.topics.iter().find_map(|(remote, topic)| Some((remote, topic.other_source.as_ref()?)));
+            if let Some((remote, flow)) = shared.filter(|_| outcome.state == GroupState::NoMapping) {
+                outcome.reason = format!(
+                    "{flow} has also copied records to {remote}, and an offset from {} could take the group past them",
+                    self.context.flow.source
+                );
+            }
+            (group.id.clone(), outcome)
         };
         Ok(groups.iter().map(outcome).collect())
     }

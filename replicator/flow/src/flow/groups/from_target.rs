@@ -32,6 +32,11 @@ pub(super) struct FromTarget {
 }
 
 impl FromTarget {
+    /// Whether the opposite flow copies the remote topic back. Its map then tells which other records of the target a group has read.
+    pub(super) fn covers(&self, topic: &str) -> bool {
+        self.opposite.contains_key(topic)
+    }
+
     /// Corrects the translation of the partition's next offset, in the order in which they were asked about.
     pub(super) fn limit_next(&mut self, topic: &str, partition: i32, own: Translated) -> Translated {
         let next = |answers: &mut InTurn| answers.get_mut(topic)?.get_mut(&partition)?.next();

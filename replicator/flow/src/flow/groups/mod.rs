@@ -7,6 +7,8 @@ mod answers;
 mod commit;
 // What came from the target.
 mod from_target;
+// Remote topics with several sources.
+mod other_sources;
 // Questions from outside.
 mod questions;
 // Groups and their offsets at the source.
@@ -24,6 +26,7 @@ use std::time::Duration;
 
 use futures_util::future::{OptionFuture, join};
 use strait_client::{BrokerError, ClientError, Cluster};
+use strait_replicator_core::copy::Route;
 use strait_replicator_core::group::GroupSelection;
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::{FlowSelection, PatternError};
@@ -41,7 +44,7 @@ use crate::flow::offsets::question::Direction;
 use crate::flow::offsets::translator::{NotRunningError, Translator};
 use crate::internal_topic::InternalTopic;
 use crate::last_failure::LastFailure;
-use crate::state_topic::StateError;
+use crate::state_topic::{StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, ErrorKind as _, GroupSnapshot};
 
 use crate::flow::mm2::checkpoints::Publisher;
@@ -62,6 +65,9 @@ pub(super) struct GroupContext {
     pub(super) shard: Shard,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
+    pub(super) route: Route,
+    /// The state topic of the target.
+    pub(super) state: StateTopic,
     pub(super) translator: Translator,
     pub(super) lease: watch::Receiver<Lease>,
     pub(super) questions: mpsc::Receiver<GroupQuestion>,
@@ -86,6 +92,8 @@ enum SyncError {
         "failed to read Strait's state topic at the source; Strait needs that topic to recognize records that other flows wrote to the source: {0}"
     )]
     SourceState(#[from] StateError),
+    #[error("target: {0}")]
+    TargetState(StateError),
     #[error("another instance runs the flow")]
     NotOwner,
     #[error(transparent)]
@@ -99,7 +107,7 @@ impl SyncError {
             Self::Source(error) => status.count_error(&flow.source, error.kind()),
             Self::Target(error) => status.count_error(&flow.target, error.kind()),
             Self::Group(error) => status.count_error(&flow.source, error.code.kind()),
-            Self::SourceState(_) | Self::NotOwner | Self::NotRunning(_) => {}
+            Self::SourceState(_) | Self::TargetState(_) | Self::NotOwner | Self::NotRunning(_) => {}
         }
     }
 }
@@ -113,6 +121,8 @@ pub(super) struct GroupTask {
     publisher: Option<Publisher>,
     /// What the reverse flow copied, once there is one.
     reverse: Mutex<Option<StoredCopy>>,
+    /// Which flows write to which topics of the target.
+    claims: Mutex<StateView>,
     /// This round has already looked for the reverse flow.
     has_sought_reverse: Cell<bool>,
     /// The topics that groups have read since this round began, by their names at the source.
@@ -142,6 +152,7 @@ impl GroupTask {
         let found = watch::Sender::default();
         Ok(Self {
             reverse: Mutex::default(),
+            claims: Mutex::new(StateView::of_producers()),
             has_sought_reverse: Cell::new(false),
             known_topics: RefCell::default(),
             policy,

@@ -67,7 +67,7 @@ fn partitions_of(
     groups: &mut [TranslatedGroup],
 ) -> impl Iterator<Item = (&str, i32, &mut TranslatedPartition)> {
     let topics = groups.iter_mut().flat_map(|group| group.topics.values_mut());
-    topics.flat_map(|TranslatedTopic { source, partitions }| {
+    topics.flat_map(|TranslatedTopic { source, partitions, .. }| {
         let source: &str = source;
         partitions.iter_mut().map(move |(partition, one)| (source, *partition, one))
     })
@@ -212,17 +212,25 @@ impl GroupTask {
         let mut answers = self.context.translator.translate(Direction::ToTarget, asked).await?;
         // Other workers' partitions are translated by stored positions, which a topic keeps after it has moved or was excluded.
         answers.retain(|topic, _| self.known_topic(topic).is_selected);
+        let other_sources =
+            self.other_sources(answers.keys().filter(|topic| !from_target.covers(topic)).collect()).await?;
         let translated = groups.into_iter().map(|group| {
             let topics = group.offsets.into_iter().map(|(topic, partitions)| {
                 let KnownTopic { source, remote, .. } = self.known_topic(&topic);
                 let remote =
                     from_target.originals.get(&topic).map_or(remote, |original| original.as_str().into());
                 let mut of_topic = answers.get_mut(&topic);
+                let other_source = other_sources.get(&topic);
                 let partitions = partitions.into_iter().map(|(partition, committed)| {
                     let answers = of_topic.as_mut().and_then(|of_topic| of_topic.get_mut(&partition));
                     let answer = answers.and_then(Iterator::next).unwrap_or(Translated::NotCopied);
                     let answer = from_target.limit_next(&topic, partition, answer);
-                    let translated = self.judge(answer, &topic, partition, committed.offset);
+                    let translated = match self.judge(answer, &topic, partition, committed.offset) {
+                        translated if other_source.is_some() && translated.offset().is_some() => {
+                            Translated::NoMapping
+                        }
+                        translated => translated,
+                    };
                     let (source_offset, metadata) = (committed.offset, committed.metadata);
                     (
                         partition,
@@ -234,7 +242,14 @@ impl GroupTask {
                         },
                     )
                 });
-                (remote, TranslatedTopic { source, partitions: fitted(partitions) })
+                (
+                    remote,
+                    TranslatedTopic {
+                        source,
+                        partitions: fitted(partitions),
+                        other_source: other_source.cloned(),
+                    },
+                )
             });
             TranslatedGroup { topics: topics.collect(), id: group.id, is_memberless: group.is_memberless }
         });

@@ -1,14 +1,15 @@
 //! Makes remote topics, without the settings that the target refuses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use strait_client::{BrokerError, NewPartitions, NewTopic};
-use strait_replicator_core::topic_plan::{Attempt, ConfigChange, Trial, Verdict};
+use strait_replicator_core::topic_plan::{Attempt, ConfigChange, Trial, Verdict, remote_replicas};
 use strait_wire::error_code::ErrorCode;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use super::listing::Listing;
 use super::requests::{MOST_ROUNDS, count};
 use super::{PlanError, Planner};
 use crate::create_topic::is_about_settings;
@@ -19,6 +20,8 @@ const TOPICS_AT_ONCE: (usize, usize) = (500, 4_000);
 const GROWTH: usize = 4;
 /// A topic that the target refuses is tried again after this time.
 const REFUSED_FOR: Duration = Duration::from_secs(5);
+/// The errors with which a target may refuse a replication factor.
+const ABOUT_REPLICAS: [ErrorCode; 2] = [ErrorCode::INVALID_REPLICATION_FACTOR, ErrorCode::POLICY_VIOLATION];
 
 /// Why a remote topic is not as it should be.
 pub(super) struct RefusedTopic {
@@ -30,17 +33,30 @@ pub(super) struct RefusedTopic {
 struct TopicTrial {
     topic: NewTopic,
     trial: Trial<String>,
+    /// The replication factors that the target has not refused yet, in the order in which they are tried.
+    factors: VecDeque<i16>,
 }
 
 impl Planner {
     /// Makes topics; gives those that are there now.
-    pub(super) async fn create(&mut self, topics: Vec<NewTopic>) -> Result<Vec<String>, PlanError> {
+    pub(super) async fn create(
+        &mut self,
+        listing: &Listing,
+        topics: Vec<NewTopic>,
+    ) -> Result<Vec<String>, PlanError> {
+        let selected = if topics.is_empty() { Vec::new() } else { listing.selected() };
+        let originals = BTreeMap::from_iter(selected.into_iter().map(|one| (one.remote, one.topic)));
         let due = |topic: &NewTopic| {
             self.refused.get(&topic.name).is_none_or(|refused| refused.at.elapsed() >= REFUSED_FOR)
         };
         let wanted = topics.into_iter().filter(due).map(|topic| {
             let trial = Trial::new(topic.configs.clone());
-            (topic.name.clone(), TopicTrial { topic, trial })
+            // A partition that is being reassigned has more replicas than it will keep.
+            let partitions = originals.get(&topic.name).into_iter().flat_map(|one| one.partitions.values());
+            let of_original = partitions.map(|partition| partition.replicas.len()).min().unwrap_or_default();
+            let factors =
+                remote_replicas(topic.replication_factor, of_original, listing.target.brokers.len());
+            (topic.name.clone(), TopicTrial { topic, trial, factors: factors.into() })
         });
         let at_once = (self.last_created * GROWTH).clamp(TOPICS_AT_ONCE.0, TOPICS_AT_ONCE.1);
         let mut wanted: BTreeMap<String, TopicTrial> = wanted.take(at_once).collect();
@@ -73,7 +89,7 @@ impl Planner {
         result: Result<(), BrokerError>,
         validate_only: bool,
     ) -> bool {
-        let Some(TopicTrial { trial, .. }) = wanted.get_mut(name) else { return false };
+        let Some(TopicTrial { topic, trial, factors }) = wanted.get_mut(name) else { return false };
         let error = match result {
             Ok(()) if validate_only => {
                 trial.on_valid();
@@ -85,9 +101,14 @@ impl Planner {
             {
                 return false;
             }
+            Err(error) if ABOUT_REPLICAS.contains(&error.code) && factors.len() > 1 => {
+                factors.pop_front();
+                *trial = Trial::new(topic.configs.clone());
+                return false;
+            }
             Err(error) => Some(error),
         };
-        let Some(TopicTrial { topic, trial }) = wanted.remove(name) else { return false };
+        let Some(TopicTrial { topic, trial, .. }) = wanted.remove(name) else { return false };
         let flow = self.context.flow.id();
         match error {
             Some(error) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
@@ -156,6 +177,11 @@ impl TopicTrial {
     /// What is to be asked next, if it is of this kind.
     fn request(&self, validate_only: bool) -> Option<NewTopic> {
         let Attempt { settings, validate_only: is_trial } = self.trial.attempt();
-        (is_trial == validate_only).then(|| NewTopic { configs: settings, ..self.topic.clone() })
+        let replication_factor = *self.factors.front()?;
+        (is_trial == validate_only).then(|| NewTopic {
+            configs: settings,
+            replication_factor,
+            ..self.topic.clone()
+        })
     }
 }

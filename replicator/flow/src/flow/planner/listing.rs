@@ -10,12 +10,14 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tracing::warn;
 
+use super::exposed::Admissions;
 use super::pacing::{BYTES_PER_SECOND, lasting};
 use super::selection::Selector;
 use super::topic_configs::Settings;
 use super::{PlanError, PlannerContext, Selected};
 use crate::configuration::Flow;
 use crate::flow::Leftovers;
+use crate::flow::acls::SourceDefault;
 use crate::status::TopicNotCopied;
 
 /// The same while something is on its way.
@@ -25,7 +27,11 @@ const ORIGINS_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The newest listing of a flow, for all of its shares.
 #[derive(Clone, Default)]
-pub struct Listings(Arc<Mutex<Lister>>);
+pub struct Listings {
+    lister: Arc<Mutex<Lister>>,
+    pub(super) admissions: Admissions,
+    pub(in crate::flow) source_default: SourceDefault,
+}
 
 /// What was read, and decided by it.
 #[derive(Clone)]
@@ -76,7 +82,7 @@ impl Listings {
         context: &PlannerContext,
         is_urgent: bool,
     ) -> Result<Arc<Listing>, PlanError> {
-        let mut lister = self.0.lock().await;
+        let mut lister = self.lister.lock().await;
         lister.follow_settings(context.version);
         match &lister.latest {
             Some(latest) if !lister.is_due(context, latest, is_urgent) => Ok(latest.clone()),
@@ -90,7 +96,7 @@ impl Listings {
         context: &PlannerContext,
         remote_topics: &[String],
     ) -> Result<Arc<Listing>, PlanError> {
-        let mut lister = self.0.lock().await;
+        let mut lister = self.lister.lock().await;
         let Some(latest) = lister.latest.clone() else { return lister.read(context).await };
         let target = context.target.refresh(Some(remote_topics)).await.map_err(PlanError::Target)?;
         lister.settings.forget_remote(remote_topics);

@@ -10,6 +10,8 @@ mod creation;
 mod drift;
 // New partitions whose remote partitions are not empty.
 mod earlier_copies;
+// Topics whose copies would be more open than their originals.
+mod exposed;
 // New partitions that another replicator has copied with a consumer group.
 mod former_replicator;
 // Copied topics that the source no longer lets Strait describe.
@@ -57,13 +59,14 @@ use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::Instant;
 use tracing::warn;
 
+use super::acls::GuardedCopies;
 use super::assignment::{Assignment, End};
 use super::live::LiveFlow;
 use super::losses::Losses;
 use super::notes::Notes;
 use super::provenance::Provenance;
 use crate::clock::unix_ms;
-use crate::configuration::Flow;
+use crate::configuration::{self, Flow};
 use crate::flow::mm2::take_over::TakeOver;
 use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{StateError, StateTopic};
@@ -71,6 +74,7 @@ use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, Topic
 use copies::TopicsWithCopies;
 use creation::RefusedTopic;
 use earlier_copies::Held;
+use exposed::Withheld;
 use former_replicator::CopiedAhead;
 use hidden_topics::HiddenTopics;
 use latest::LatestEnds;
@@ -123,6 +127,8 @@ pub(super) struct PlannerContext {
     pub(super) shard: Shard,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
+    /// How Strait logs in to the source.
+    pub(super) source_login: configuration::Cluster,
     pub(super) source_cluster_id: String,
     pub(super) target_cluster_id: String,
     /// Source and target are the same.
@@ -143,6 +149,8 @@ pub(super) struct PlannerContext {
     pub(super) provenance: Rc<Mutex<Provenance>>,
     pub(super) refresh: Arc<Notify>,
     pub(super) assignments: mpsc::Sender<Vec<Assignment>>,
+    /// For the ACL sync.
+    pub(super) copies: watch::Sender<GuardedCopies>,
     pub(super) losses: Losses,
     pub(super) status: DaemonStatus,
 }
@@ -173,6 +181,8 @@ pub(super) struct Planner {
     conflicts: BTreeMap<String, String>,
     /// Remote topics that the target does not make.
     refused: BTreeMap<String, RefusedTopic>,
+    /// Remote topics that wait for their ACLs.
+    withheld: BTreeMap<String, Withheld>,
     /// How many remote topics the last plan has created.
     last_created: usize,
     /// Changes of settings that the target does not make.
@@ -225,6 +235,7 @@ impl Planner {
             begun: BTreeMap::new(),
             conflicts: BTreeMap::new(),
             refused: BTreeMap::new(),
+            withheld: BTreeMap::new(),
             last_created: 0,
             unmade: UnmadeChanges::default(),
             started: Instant::now(),
@@ -374,6 +385,8 @@ impl Planner {
         self.context.source.adopt(&listing.source).await;
         self.context.target.adopt(&listing.target).await;
         self.note_latest_ends(&listing.source).await?;
+        let max_age = if is_urgent { SOONEST } else { listing.interval(&self.context.flow) };
+        self.withhold_exposed(&listing, max_age).await;
         let mut has_changed = false;
         // A new topic reveals which defaults it inherits. The second pass corrects them before any record is copied.
         for may_create in [true, false] {
@@ -390,9 +403,12 @@ impl Planner {
         }
         let mut selected = listing.selected();
         self.show_topics(&listing, &selected);
-        selected.retain(|topic| !self.conflicts.contains_key(&topic.remote));
+        selected.retain(|topic| {
+            !self.conflicts.contains_key(&topic.remote) && !self.withheld.contains_key(&topic.remote)
+        });
         self.begin_new(&selected, &listing).await?;
         let (assignments, is_complete) = self.assignments(&listing, &selected);
+        let is_complete = is_complete && self.withheld.is_empty();
         self.show_without_leader(&selected, &listing.target);
         self.context.assignments.send(assignments).await.map_err(|_| PlanError::CopyTaskGone)?;
         drop(selected);
@@ -412,6 +428,9 @@ impl Planner {
         for one @ Selected { topic, remote } in selected {
             let (state, reason) = match (self.conflicts.get(remote), self.refused.get(remote)) {
                 (Some(conflict), _) => (TopicState::Conflict, conflict.clone()),
+                (None, _) if let Some(why) = self.withheld.get(remote) => {
+                    (why.state(), why.reason(&self.context.flow, remote))
+                }
                 (None, _) if one.is_ready(listing) => continue,
                 (None, Some(refused)) => (TopicState::Refused, refused.reason.clone()),
                 (None, None) => (TopicState::Waiting, format!("{remote} is not ready at the target yet")),

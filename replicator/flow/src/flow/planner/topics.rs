@@ -32,14 +32,16 @@ impl Planner {
         let sources = self.source_topics(listing);
         if is_first {
             self.record_remote_topics(listing, &sources).await?;
+            self.name_copies(listing);
         }
-        let requests = self.needed_requests(listing, &sources);
+        let mut requests = self.needed_requests(listing, &sources);
         if !is_first {
             return Ok(Vec::new());
         }
         let drift = self.find_drift(listing);
         self.unmade.retain(&requests.alter.keys().cloned().collect());
-        let mut touched = if may_create { self.create(requests.create).await? } else { Vec::new() };
+        requests.create.retain(|topic| !self.withheld.contains_key(&topic.name));
+        let mut touched = if may_create { self.create(listing, requests.create).await? } else { Vec::new() };
         touched.extend(self.widen(requests.widen).await?);
         touched.extend(self.alter(requests.alter).await?);
         self.show_drift(drift);

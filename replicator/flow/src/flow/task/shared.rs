@@ -8,6 +8,7 @@ use strait_replicator_core::copy::FailedCommits;
 use tokio::sync::{Mutex, Notify, watch};
 
 use super::ShardContext;
+use crate::flow::acls::GuardedCopies;
 use crate::flow::live::LiveFlow;
 use crate::flow::losses::Losses;
 use crate::flow::mm2::take_over::TakeOver;
@@ -32,6 +33,7 @@ pub(super) struct Shared {
     pub(super) provenance: Rc<Mutex<Provenance>>,
     pub(super) take_over: Option<Rc<TakeOver>>,
     pub(super) refresh: Arc<Notify>,
+    pub(super) copies: watch::Sender<GuardedCopies>,
     pub(super) losses: Losses,
     pub(super) schema_ids: Rc<KnownSchemaIds>,
     pub(super) failed_commits: Rc<RefCell<FailedCommits>>,

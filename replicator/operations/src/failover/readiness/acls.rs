@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use strait_client::Cluster;
 use strait_failover::permissions::{Applications, Closing, ClusterAcls};
 use strait_failover::readiness::facts::{AccessFacts, Known};
+use strait_replicator_core::acl_plan::{ByPattern, TopicAcl, TopicPattern};
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Monitored;
@@ -53,6 +54,10 @@ impl AccessChecker {
                 })
             }
         });
+        let closed_copies = match (&source, &target) {
+            (Ok(Some(source)), Some(Ok(Some(target)))) => closed_copies(flow, topics, source, target),
+            _ => Vec::new(),
+        };
         let missing_acls = target.map(|target| {
             let Some(target) = target? else { return Ok(Vec::new()) };
             let source = source?
@@ -73,9 +78,26 @@ impl AccessChecker {
         AccessFacts {
             still_open,
             missing_acls,
+            closed_copies,
             cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),
         }
     }
+}
+
+fn closed_copies(
+    flow: &Flow,
+    topics: &BTreeSet<&str>,
+    source: &ClusterAcls,
+    target: &ClusterAcls,
+) -> Vec<String> {
+    let Ok(policy) = flow.policy() else { return Vec::new() };
+    let at_source = ByPattern::new(&source.of_topics, |acl| &acl.topics);
+    let closed = topics.iter().filter(|topic| {
+        let remote = TopicPattern::literal(policy.remote_topic(flow.name_of_source(), topic));
+        target.of_topics.contains(&TopicAcl::placeholder(remote))
+            && at_source.matching(topic).next().is_none()
+    });
+    closed.map(|topic| (*topic).to_owned()).collect()
 }
 
 /// A cluster without an authorizer reports every operation as allowed.

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use strait_replicator_core::acl_plan::TopicPattern;
+use super::TopicPattern;
 
 /// Items by the names or prefixes of their patterns.
-pub(super) struct ByPattern<'a, T> {
+pub struct ByPattern<'a, T> {
     names: BTreeMap<&'a str, Vec<&'a T>>,
     prefixes: BTreeMap<&'a str, Vec<&'a T>>,
 }
 
 impl<'a, T> ByPattern<'a, T> {
-    pub(super) fn new(items: impl IntoIterator<Item = &'a T>, pattern_of: fn(&T) -> &TopicPattern) -> Self {
+    pub fn new(items: impl IntoIterator<Item = &'a T>, pattern_of: fn(&T) -> &TopicPattern) -> Self {
         let mut index = Self { names: BTreeMap::new(), prefixes: BTreeMap::new() };
         for item in items {
             let pattern = pattern_of(item);
@@ -24,12 +24,12 @@ impl<'a, T> ByPattern<'a, T> {
     }
 
     /// Those whose pattern matches a name.
-    pub(super) fn matching(&self, name: &str) -> impl Iterator<Item = &'a T> {
+    pub fn matching(&self, name: &str) -> impl Iterator<Item = &'a T> {
         self.names.get(name).into_iter().flatten().copied().chain(self.with_prefix_of(name))
     }
 
     /// Those whose pattern matches every name that this one matches.
-    pub(super) fn covering(&self, pattern: &TopicPattern) -> impl Iterator<Item = &'a T> {
+    pub fn covering(&self, pattern: &TopicPattern) -> impl Iterator<Item = &'a T> {
         let named = self.names.get(pattern.name.as_str()).filter(|_| pattern.prefix().is_none());
         let prefixed = self.with_prefix_of(pattern.prefix().unwrap_or(&pattern.name));
         named.into_iter().flatten().copied().chain(prefixed)
