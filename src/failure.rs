@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use strait_failover::report::printable;
+
 use crate::output;
 
 /// Something failed while running.
@@ -22,6 +24,8 @@ pub(crate) enum Failure {
 struct Known {
     cause: Cause,
     message: String,
+    /// Each gets a line below the message.
+    details: Vec<String>,
 }
 
 /// What a failure is known by; the number is the exit code.
@@ -38,6 +42,8 @@ pub(crate) enum Cause {
     Differs = 8,
     /// The replicator answers, but a Kafka cluster does not, or refuses.
     ClusterFailed = 9,
+    /// Nothing is known to be wrong, but the replicator cannot tell that all is well.
+    Unknown = 10,
 }
 
 impl From<std::io::Error> for Failure {
@@ -48,7 +54,11 @@ impl From<std::io::Error> for Failure {
 
 impl Failure {
     pub(crate) fn known(cause: Cause, message: String) -> Self {
-        Self::Failed(Known { cause, message }.into())
+        Self::with_details(cause, message, Vec::new())
+    }
+
+    pub(crate) fn with_details(cause: Cause, message: String, details: Vec<String>) -> Self {
+        Self::Failed(Known { cause, message, details }.into())
     }
 
     pub(crate) fn cause(&self) -> Option<Cause> {
@@ -61,7 +71,11 @@ impl Failure {
     pub(crate) fn message(&self) -> String {
         match self {
             Self::WrongInput(message) => message.clone(),
-            Self::Failed(error) => with_causes(error),
+            Self::Failed(error) => {
+                let details = error.downcast_ref::<Known>().into_iter().flat_map(|known| &known.details);
+                let lines = details.map(|detail| format!("\n  {}", printable(detail)));
+                printable(&with_causes(error)) + &String::from_iter(lines)
+            }
         }
     }
 
@@ -78,12 +92,12 @@ impl Failure {
         let code = self.cause().map_or(FAILED, |cause| cause as u8);
         match self {
             Self::WrongInput(message) => {
-                output::tell(&message);
+                output::tell_lines(&message);
                 ExitCode::from(WRONG_INPUT)
             }
             Self::Failed(error) if output::is_reader_gone(&error) => ExitCode::from(output::READER_GONE),
-            Self::Failed(error) => {
-                output::tell(&format!("error: {}", with_causes(&error)));
+            Self::Failed(_) => {
+                output::tell_lines(&format!("error: {}", self.message()));
                 ExitCode::from(code)
             }
         }

@@ -5,13 +5,14 @@ use std::io::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use clap::ValueEnum;
+use strait_failover::report::printable;
 use strait_replicator::ProcessLog;
 use tracing_subscriber::filter::{LevelFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
-use crate::screen;
+use crate::{output, screen};
 
 /// Together these bound the memory for recent lines to 4 MB.
 const RECENT_LINES: usize = 2_000;
@@ -35,7 +36,8 @@ struct Log {
 pub(crate) fn start(initial_filter: &str, format: LogFormat) -> Result<Arc<dyn ProcessLog>, String> {
     let (layer, filter) =
         reload::Layer::new(EnvFilter::try_new(initial_filter).map_err(|error| error.to_string())?);
-    let (registry, lines) = (tracing_subscriber::registry().with(layer), fmt::layer().with_writer(|| Writer));
+    let (registry, lines) =
+        (tracing_subscriber::registry().with(layer), fmt::layer().with_writer(move || Writer(format)));
     // At the level `trace` the HTTP client logs the bytes that it sends and receives, which include secrets and tokens.
     let registry = registry.with(filter_fn(|event| !event.target().starts_with("ureq")));
     match format {
@@ -81,23 +83,51 @@ fn recent() -> MutexGuard<'static, VecDeque<String>> {
     RECENT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Gets each line in one write.
-struct Writer;
+impl LogFormat {
+    /// An event as one line without control characters, whatever names it contains.
+    fn line(self, event: &[u8]) -> String {
+        let event = String::from_utf8_lossy(event);
+        match self {
+            Self::Text => printable(event.trim_end()),
+            Self::Json => output::escaped(event.trim_end()),
+        }
+    }
+}
+
+/// Gets each event in one write.
+struct Writer(LogFormat);
 
 impl Write for Writer {
-    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        let kept =
-            String::from_utf8_lossy(&line[..line.len().min(LONGEST_RECENT_LINE)]).trim_end().to_owned();
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let line = self.0.line(event);
+        let kept = line[..line.floor_char_boundary(LONGEST_RECENT_LINE)].to_owned();
         let mut recent = recent();
         if recent.len() == RECENT_LINES {
             recent.pop_front();
         }
         recent.push_back(kept);
         drop(recent);
-        screen::LogWriter.write(line)
+        screen::LogWriter.write_all((line + "\n").as_bytes())?;
+        Ok(event.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
         screen::LogWriter.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_forges_no_line_of_the_log() {
+        let name = "a\u{9b}2J\nERROR \u{202e}b";
+        assert_eq!(
+            LogFormat::Text.line(format!("group={name}\n").as_bytes()),
+            r"group=a\u{9b}2J ERROR \u{202e}b"
+        );
+        let json = LogFormat::Json.line(format!("{}\n", serde_json::json!(name)).as_bytes());
+        assert_eq!(json, r#""a\u009b2J\nERROR \u202eb""#);
     }
 }

@@ -46,7 +46,7 @@ impl Imported {
     /// Names keys without effect on standard error.
     pub(crate) fn warn(&self) {
         if let Some(text) = self.report.noted(&self.files) {
-            output::tell(&text);
+            output::tell_lines(&text);
         }
     }
 }

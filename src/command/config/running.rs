@@ -8,7 +8,7 @@ use strait_replicator::drift::Override;
 use crate::command::daemon::answers::configuration::{Change, ChangedKey, Reloaded};
 use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, show_change, show_values};
-use crate::command::kafka::{Output, printable};
+use crate::command::kafka::Output;
 use crate::{Cause, Failure, load, output, yaml};
 
 /// What the three commands share.
@@ -124,7 +124,7 @@ fn show_changes(output: Output, answer: &Value) -> Result<usize, Failure> {
     }
     let overrides = hidden.iter().filter_map(|one| parse::<Override>(one).ok());
     for warning in warnings.into_iter().chain(overrides.map(|one| one.describe())) {
-        output::tell(&format!("warning: {}", printable(&warning)));
+        output::tell(&format!("warning: {warning}"));
     }
     Ok(count + hidden.len())
 }

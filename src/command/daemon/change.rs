@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::answers::configuration::{Change, ChangedSetting};
 use super::{DaemonArguments, Request};
-use crate::command::kafka::{Columns, Output, confirm, preview, print, print_answer, printable};
+use crate::command::kafka::{Columns, Output, confirm, preview, print, print_answer};
 use crate::{Failure, output};
 
 #[derive(clap::Args)]
@@ -70,7 +70,7 @@ impl ChangeArguments {
             return Ok(());
         }
         let (columns, rows) = planned()?;
-        output::tell(preview(columns, &rows).trim_end());
+        output::tell_lines(&preview(columns, &rows));
         confirm(question, false)
     }
 }
@@ -125,7 +125,7 @@ pub(in crate::command) fn show_change(
     for change in changes {
         let flow = change.flow.as_deref().unwrap_or_default();
         for warning in &change.warnings {
-            output::tell(&format!("warning: {}", printable(warning)));
+            output::tell(&format!("warning: {warning}"));
         }
         if change.applied == "flow_restart" && change.kind == "changed" && !flow.is_empty() {
             let verb = if change.dry_run { "would be" } else { "is" };

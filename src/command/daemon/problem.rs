@@ -1,46 +1,40 @@
 //! What an answer with an error means: a text for people and an exit code for scripts.
 
-use std::fmt::Write as _;
-
 use serde_json::Value;
 
 use crate::{Cause, Failure};
 
 /// The failure for a status and its problem details.
 pub(super) fn failure(status: u16, message: String, problem: &Value) -> Failure {
-    let message = format!("{message}{}", wrong_values(problem));
-    match status {
-        400 | 422 => Failure::known(Cause::Refused, message),
-        404 => Failure::known(Cause::NotFound, message),
-        409 | 412 => Failure::known(Cause::Conflict, message),
+    let cause = match status {
+        400 | 422 => Cause::Refused,
+        404 => Cause::NotFound,
+        409 | 412 => Cause::Conflict,
         // A proxy before the replicator answers 502 too, but not with the replicator's problem details.
-        502 if problem["type"] == "urn:strait:problem:cluster-failed" => {
-            Failure::known(Cause::ClusterFailed, message)
-        }
-        502 | 504 => Failure::known(Cause::Unreachable, message),
-        503 => Failure::known(Cause::NotReady, message),
-        _ => Failure::Failed(anyhow::Error::msg(message)),
-    }
+        502 if problem["type"] == "urn:strait:problem:cluster-failed" => Cause::ClusterFailed,
+        502 | 504 => Cause::Unreachable,
+        503 => Cause::NotReady,
+        _ => return Failure::Failed(anyhow::Error::msg(message)),
+    };
+    let details = problem["problems"].as_array().into_iter().flatten().map(wrong_value);
+    Failure::with_details(cause, message, details.collect())
 }
 
-/// Each wrong value of a configuration, as `strait check --offline` shows it.
-fn wrong_values(problem: &Value) -> String {
-    let mut lines = String::new();
-    for wrong in problem["problems"].as_array().into_iter().flatten() {
-        let text = |name: &str| match &wrong[name] {
-            Value::Null => String::new(),
-            Value::String(text) => text.clone(),
-            other => other.to_string(),
-        };
-        let _ = match wrong {
-            Value::String(line) => write!(lines, "\n  {line}"),
-            _ => write!(lines, "\n  {} = {}: expected {}", text("key"), text("value"), text("allowed")),
-        };
-        if let Some(nearest) = wrong["nearest"].as_str() {
-            let _ = write!(lines, "; did you mean `{nearest}`?");
-        }
+/// A wrong value of a configuration, as `strait check --offline` shows it.
+fn wrong_value(wrong: &Value) -> String {
+    let text = |name: &str| match &wrong[name] {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let line = match wrong {
+        Value::String(line) => line.clone(),
+        _ => format!("{} = {}: expected {}", text("key"), text("value"), text("allowed")),
+    };
+    match wrong["nearest"].as_str() {
+        Some(nearest) => format!("{line}; did you mean `{nearest}`?"),
+        None => line,
     }
-    lines
 }
 
 #[cfg(test)]
@@ -73,10 +67,7 @@ mod tests {
         let problem = json!({ "problems": [
             { "key": "flows[0].topcs", "value": "unknown key", "allowed": "topics", "nearest": "topics" },
         ]});
-        let Failure::Failed(error) = failure(422, "strait.toml".to_owned(), &problem) else {
-            panic!("the replicator found it");
-        };
         let expected = "strait.toml\n  flows[0].topcs = unknown key: expected topics; did you mean `topics`?";
-        assert_eq!(error.to_string(), expected);
+        assert_eq!(failure(422, "strait.toml".to_owned(), &problem).message(), expected);
     }
 }

@@ -26,7 +26,7 @@ impl WatchArguments {
         let mut has_answered = false;
         loop {
             if is_screen {
-                output::print(CLEAR)?;
+                output::write(|out| out.write_all(CLEAR.as_bytes()))?;
             }
             match show() {
                 Ok(()) => has_answered = true,

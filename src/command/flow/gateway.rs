@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::command::daemon::DaemonArguments;
 use crate::command::daemon::answers::failover::{Gateway, GatewayInstance};
 use crate::command::daemon::answers::parse;
-use crate::command::kafka::{Columns, Output, print, print_answer, printable};
+use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Failure, output};
 
 const COLUMNS: Columns = Columns {
@@ -20,7 +20,6 @@ pub(super) fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Resu
     }
     let Gateway { cluster, phase, instances } = parse(&answer)?;
     print(output, &COLUMNS, instances.iter().map(|instance| row(output, instance)).collect())?;
-    let (cluster, phase) = (printable(&cluster), printable(&phase));
     output::tell(&format!("The gateway's active cluster is {cluster}, and its phase is {phase}."));
     Ok(())
 }

@@ -8,7 +8,7 @@ use super::topics;
 use crate::command::daemon::answers::flows::{Flows, ListNotes, Partition, PartitionList, SyncStatus};
 use crate::command::daemon::answers::parse;
 use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
-use crate::command::kafka::{Columns, Output, printable};
+use crate::command::kafka::{Columns, Output};
 use crate::{Cause, Failure};
 
 #[derive(clap::Args)]
@@ -264,7 +264,7 @@ fn tell_pending_losses(list: &PartitionList) -> bool {
         Vec::from_iter(list.partitions.iter().filter(|one| STOPPED_AT_LOSS.contains(&one.state.as_str())));
     for Partition { topic, partition, state, detail, .. } in &stopped {
         let line = format!("pending loss: {topic}:{partition} has stopped in the state {state}: {detail}");
-        crate::output::tell(&printable(&line));
+        crate::output::tell(&line);
     }
     !stopped.is_empty()
 }

@@ -85,7 +85,7 @@ fn topic_pattern(pattern: &str) -> Result<String, String> {
 /// Whether topics keep their names, and the address of a gateway. The gateway is a further choice and not a further question, so that
 /// scripts can keep piping in the same answers.
 pub(super) fn names_and_gateway(source: &str) -> Result<(bool, Option<String>), Failure> {
-    output::tell(&format!(
+    output::tell_lines(&format!(
         "By default, the copy of `orders` is called `{source}.orders`, which suits a target that has topics of its own.\n\
          If the target is a standby for disasters, answer yes, so that clients need no new topic names after a failover.\n\
          To move clients without restarting them, answer gateway. Topics then keep their offsets too, which needs more permissions."

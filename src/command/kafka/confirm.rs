@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
+use super::printable;
 use crate::Failure;
 
 /// Continues with `--yes` or after a confirmation. Without a terminal `--yes` is required.
@@ -9,6 +10,7 @@ pub(crate) fn confirm(what: &str, yes: bool) -> Result<(), Failure> {
     if yes {
         return Ok(());
     }
+    let what = printable(what);
     if !io::stdin().is_terminal() {
         return Err(Failure::WrongInput(format!(
             "error: {what}: this needs a confirmation, but there is no terminal to ask on; add --yes to confirm"

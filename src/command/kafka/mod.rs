@@ -14,6 +14,7 @@ mod time;
 
 pub(super) use confirm::confirm;
 pub(super) use connection::{ConnectionArguments, run_async};
-pub(super) use output::{Columns, Output, preview, print, print_answer, print_unwrapped, printable, refused};
+pub(super) use output::{Columns, Output, preview, print, print_answer, print_unwrapped, refused};
 pub(super) use setting::setting_refused;
+pub(super) use strait_failover::report::printable;
 pub(super) use time::{time, time_text};

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::{Outcome, Report};
+use super::{Outcome, Report, printable};
 use crate::operation::{OperationKind, OperationState, Unsent};
 use crate::readiness::Readiness;
 
@@ -228,12 +228,11 @@ pub(super) fn seconds(ms: i64) -> String {
 /// A text that stays one cell, and text.
 pub(super) fn cell(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for character in text.chars() {
+    for character in printable(text).chars() {
         match character {
             '|' | '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '#' | '&' | '~' | '!' => {
                 out.extend(['\\', character])
             }
-            character if character.is_control() => out.push(' '),
             character => out.push(character),
         }
     }
@@ -275,7 +274,7 @@ mod tests {
         };
         let group = GroupMove {
             read_unsent: None,
-            group: "<b>billing</b>".to_owned(),
+            group: "<b>billing</b>\u{202e}".to_owned(),
             state: "synced".to_owned(),
             reason: String::new(),
             replayed: Some(3),
@@ -302,7 +301,7 @@ mod tests {
             "- Records that never reached the target: 7\n",
             "- Records that groups read again: 3\n",
             "| 1970-01-01T00:00:00.000Z | open_target | 1.5 s | 2 ACLs |\n",
-            "| \\<b\\>billing\\</b\\> | synced | 3 | 0 |  |\n",
+            "| \\<b\\>billing\\</b\\>\\\\u{202e} | synced | 3 | 0 |  |\n",
             "| orders | 1 | 10 to 16 | 7 | 70 |",
         ] {
             assert!(text.contains(expected), "no {expected:?} in\n{text}");

@@ -4,6 +4,8 @@
 mod drill;
 // As Markdown.
 mod markdown;
+// Names without control characters.
+mod printable;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +21,7 @@ use crate::{Offsets, Place};
 
 pub use drill::{Drill, DrillStep};
 pub use markdown::Summary;
+pub use printable::{is_unprintable, printable};
 
 /// Fields are only added while it stays the same.
 pub const SCHEMA_VERSION: u32 = 1;

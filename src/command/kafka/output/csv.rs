@@ -1,8 +1,9 @@
 //! Rows as CSV (RFC 4180), for programs and for spreadsheets.
 
 use serde_json::Value;
+use strait_failover::report::printable;
 
-use super::{cell, escaped};
+use super::cell;
 
 /// What a spreadsheet takes for the begin of a formula.
 const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
@@ -22,7 +23,7 @@ fn field(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Number(_) | Value::Bool(_) => cell(value),
-        other => escaped(&without_formula(cell(other))),
+        other => printable(&without_formula(cell(other))),
     }
 }
 
@@ -46,7 +47,7 @@ mod tests {
             (json!("orders"), "orders"),
             (json!("a,b"), "\"a,b\""),
             (json!("say \"so\""), "\"say \"\"so\"\"\""),
-            (json!("two\nlines"), "\"two\nlines\""),
+            (json!("two\nlines"), "two lines"),
             (json!(["a", "b"]), "\"a,b\""),
             (json!("-1"), "-1"),
             (json!("=1+1"), "'=1+1"),

@@ -114,22 +114,6 @@ fn cell(value: &Value) -> String {
     }
 }
 
-/// Names and reasons come from others, so nothing in them may control the terminal or reorder the text around them.
-pub(crate) fn printable(text: &str) -> String {
-    escaped(&text.replace(['\n', '\t'], " "))
-}
-
-/// Escapes control characters and Unicode's direction overrides, except for line breaks and tabs.
-fn escaped(text: &str) -> String {
-    let letter = |letter: char| match letter {
-        '\n' | '\t' => letter.to_string(),
-        '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => letter.escape_default().to_string(),
-        letter if letter.is_control() => letter.escape_default().to_string(),
-        letter => letter.to_string(),
-    };
-    text.chars().map(letter).collect()
-}
-
 /// What brokers refused, each by its name: the command fails, whatever else was done.
 pub(crate) fn refused<T>(
     results: Vec<(String, Result<T, BrokerError>)>,

@@ -4,9 +4,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use comfy_table::{CellAlignment, ColumnConstraint, ContentArrangement, Table, Width, presets};
 use serde_json::Value;
+use strait_failover::report::printable;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use super::{NOTHING, cell, printable};
+use super::{NOTHING, cell};
 
 /// Letters in a line where there is no terminal.
 const NARROW: u16 = 80;

@@ -1,6 +1,7 @@
 //! A value as YAML.
 
 use serde_json::Value;
+use strait_failover::report::is_unprintable;
 use yaml_rust2::{Yaml, YamlEmitter};
 
 pub(super) fn text(value: &Value) -> std::io::Result<String> {
@@ -26,8 +27,7 @@ fn yaml(value: &Value) -> Yaml {
 /// The library quotes what is no text in YAML 1.2. YAML 1.1 also has dates and `1_000`, and control characters must be
 /// escaped; JSON's strings are strings of YAML.
 fn scalar(text: &str) -> Yaml {
-    let is_plain =
-        !text.starts_with(|first: char| first.is_ascii_digit()) && !text.contains(char::is_control);
+    let is_plain = !text.starts_with(|first: char| first.is_ascii_digit()) && !text.contains(is_unprintable);
     if is_plain { Yaml::String(text.to_owned()) } else { Yaml::Real(Value::from(text).to_string()) }
 }
 
