@@ -21,6 +21,8 @@ mod keys;
 mod load;
 // The log and its filter.
 mod log;
+// Files that only their owner may read.
+mod private_file;
 // How far long work is.
 mod progress;
 // Java properties files.

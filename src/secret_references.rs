@@ -52,6 +52,27 @@ pub(crate) fn unknown_to_daemon(sent: &Value, own: &Value) -> Vec<Problem> {
     })
 }
 
+/// Whether a configuration holds a secret itself, and not just a reference to it.
+pub(crate) fn has_plain_secret(configuration: &Value) -> bool {
+    fn is_below(value: &Value, path: &str) -> bool {
+        match value {
+            Value::Object(table) => {
+                table.iter().any(|(name, value)| is_below(value, &keys::below(path, name)))
+            }
+            Value::Array(items) => {
+                items.iter().enumerate().any(|(at, item)| is_below(item, &format!("{path}[{at}]")))
+            }
+            Value::String(text)
+                if references::first(text).is_some_and(|reference| reference.text == text) =>
+            {
+                false
+            }
+            _ => keys::is_secret(path),
+        }
+    }
+    is_below(&with_current_names(configuration), "")
+}
+
 /// Reports each shown key that has a reference for which `expected_instead` returns a text.
 fn problems(
     texts: &[(String, &str)],

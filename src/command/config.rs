@@ -7,15 +7,13 @@ mod export;
 // The configuration of a running replicator.
 mod running;
 
-use std::fs::File;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 
 use crate::import::{self, ClientFiles, Purpose};
 use crate::keys::{self, Key};
-use crate::{Failure, load, output};
+use crate::{Failure, load, output, private_file};
 use running::{PlanArguments, ReloadArguments, ShowArguments};
 
 #[derive(clap::Args)]
@@ -50,7 +48,7 @@ enum Action {
     Reset(drift::ResetArguments),
     /// Convert the configuration of MirrorMaker 1 or 2, uReplicator or Confluent Replicator.
     Import {
-        /// MirrorMaker 2's properties file, Kafka Connect's JSON or Strimzi's YAML. If the connectors are in separate files, name all of them.
+        /// MirrorMaker 2's properties file, Kafka Connect's JSON, or the YAML of Strimzi or Confluent. If the connectors are in separate files, name all of them.
         #[arg(required = true, conflicts_with = "consumer_config", value_name = "FILE")]
         files: Vec<PathBuf>,
         #[command(flatten)]
@@ -95,9 +93,10 @@ fn import_files(files: &[PathBuf], clients: &ClientFiles, output: Option<&Path>)
     let translated = &imported.translated;
     load::check_written(&imported.files, &translated.configuration, |key| translated.name_of(key))?;
     let text = import::toml(&translated.configuration);
-    let Some(output) = output else { return Ok(output::print(&text)?) };
-    let mut writer = File::create_new(output).map_err(|error| load::wrong(output, &error.to_string()))?;
-    writer.write_all(text.as_bytes()).map_err(|error| Failure::Failed(error.into()))
+    match output {
+        Some(output) => private_file::create(output, &text),
+        None => private_file::print_configuration(&text),
+    }
 }
 
 /// How many keys are suggested for an unknown one.

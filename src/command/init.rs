@@ -5,8 +5,6 @@ mod prompt;
 // What is asked, and which answers are valid.
 mod questions;
 
-use std::fs::File;
-use std::io::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -15,7 +13,7 @@ use strait_replicator::check::CheckOptions;
 
 use super::check::check_and_print;
 use super::kafka::Output;
-use crate::{Cause, Failure, import, load, output};
+use crate::{Cause, Failure, import, load, output, private_file};
 
 #[derive(clap::Args)]
 #[command(
@@ -68,9 +66,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     text.extend(arguments.listen.map(|address| format!("\n[http]\nlisten = '{address}'\n")));
     let gateway = tables["gateway"].get("listen");
     text.extend(gateway.map(|address| format!("\n[gateway]\nlisten = {address}\n")));
-    File::create_new(file)
-        .and_then(|mut new| new.write_all(text.as_bytes()))
-        .map_err(|error| load::wrong(file, &error.to_string()))?;
+    private_file::create(file, &text)?;
     // The file is written first, so that a failed check does not cost the answers.
     output::tell(&format!("wrote {}; checking it", file.display()));
     let mut options = CheckOptions::default();

@@ -2,16 +2,13 @@
 //!
 //! The bundle consists of REST responses alone. These hide secrets and contain no records, so the bundle needs no filter of its own.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
 use serde_json::{Map, Value, json};
 
 use super::daemon::{DaemonArguments, Request};
-use crate::{Failure, load, output};
+use crate::{Failure, output, private_file};
 
 const OF_DAEMON: [&str; 9] = [
     "version",
@@ -76,13 +73,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         .clone()
         .unwrap_or_else(|| format!("strait-support-{}.json", now.replace([':', '-'], "")).into());
     let bundle = json!({ "collected_at": now, "collected_by_version": env!("CARGO_PKG_VERSION"), "missing": missing, "responses": responses });
-    let write = || -> io::Result<()> {
-        let mut writer =
-            BufWriter::new(File::options().write(true).create_new(true).mode(0o600).open(&file)?);
-        serde_json::to_writer_pretty(&mut writer, &bundle)?;
-        writer.flush()
-    };
-    write().map_err(|error| load::wrong(&file, &format!("can't be written: {error}")))?;
+    private_file::create(&file, &output::escaped(&format!("{bundle:#}")))?;
     for (path, reason) in &missing {
         output::tell(&format!("the support bundle lacks {path}: {}", reason.as_str().unwrap_or_default()));
     }

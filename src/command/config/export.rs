@@ -11,7 +11,7 @@ use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 use super::drift;
 use crate::command::daemon::answers::configuration::Settings;
 use crate::command::daemon::{DaemonArguments, Request};
-use crate::{Failure, import, load, output};
+use crate::{Failure, import, load, output, private_file};
 
 #[derive(clap::Args)]
 pub(super) struct ExportArguments {
@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &ExportArguments) -> Result<(), Failure> {
     if overrides.iter().any(|one| one.key.as_deref() == Some("paused") && one.value == true) {
         output::tell("warning: the export has `paused = true`; remove it unless the flow is to stay paused");
     }
-    Ok(output::print(&text)?)
+    private_file::print_configuration(&text)
 }
 
 fn running_flows(daemon: &DaemonArguments) -> Result<String, Failure> {
