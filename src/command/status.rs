@@ -21,7 +21,7 @@ pub(crate) struct Arguments {
     /// What to show instead of the overview.
     #[arg(value_enum)]
     section: Option<Section>,
-    /// With the overview or `summary`: exit with code 3 if anything needs attention.
+    /// With the overview or `summary`: exit with code 3 if anything needs attention, or with 10 if a verdict is `unknown`.
     #[arg(long, conflicts_with = "watch")]
     check: bool,
     #[command(flatten)]
@@ -50,6 +50,10 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
             if check && !overview.attention().is_empty() {
                 let message = "something needs attention; the status output lists the problems";
                 return Err(Failure::known(Cause::NotReady, message.to_owned()));
+            }
+            if check && overview.has_unknown_verdict() {
+                let message = "this daemon cannot tell whether all topics are protected";
+                return Err(Failure::known(Cause::Unknown, message.to_owned()));
             }
             Ok(())
         }),

@@ -45,6 +45,12 @@ fn show_once(daemon: &DaemonArguments, output: Output, arguments: &Arguments) ->
     }
     let failed = Vec::from_iter(readiness.failures().map(|check| check.check.as_str()));
     match failed.is_empty() {
+        true if readiness.loss.records.is_none() && readiness.loss.seconds.is_none() => {
+            let message = format!(
+                "no check of {flow} has failed, but this daemon cannot tell what a failover would lose"
+            );
+            Err(Failure::known(Cause::Unknown, message))
+        }
         true => Ok(()),
         false => {
             let message = format!("{flow} is not ready for a failover: {}", failed.join(", "));

@@ -228,6 +228,9 @@ fn result(output: Output, answer: &WithJson<Verification>) -> Result<(), Failure
     if answer.differences != 0 || answer.is_complete == Some(false) {
         return Err(Failure::known(Cause::NotReady, summary));
     }
+    if answer.state != "done" {
+        return Err(Failure::known(Cause::Unknown, summary));
+    }
     output::tell(&summary);
     Ok(())
 }

@@ -87,6 +87,10 @@ impl Overview {
         }
     }
 
+    pub(super) fn has_unknown_verdict(&self) -> bool {
+        self.sets().any(|set| set.verdict == Verdict::Unknown)
+    }
+
     fn sets(&self) -> impl Iterator<Item = &Protection> {
         self.health.iter().flat_map(|health| &health.topic_sets)
     }
@@ -116,7 +120,7 @@ impl Overview {
     fn text(&self) -> String {
         let attention = self.attention();
         let mut lines = vec![
-            match (attention.is_empty(), self.sets().any(|set| set.verdict == Verdict::Unknown)) {
+            match (attention.is_empty(), self.has_unknown_verdict()) {
                 (true, false) => "Nothing needs attention.",
                 (true, true) => "Nothing needs attention, as far as this daemon knows.",
                 (false, _) => "Needs attention:",
