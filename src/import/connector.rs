@@ -70,16 +70,7 @@ fn join(plan: &mut Plan, mut beside: Vec<Beside>, report: &mut Report) {
         for (class, switch) in BESIDE {
             match taken(&mut beside, class, (&source, &target), &flow.connector) {
                 Some(settings) => take_over(&mut flow.connector, settings, report),
-                None => {
-                    flow.connector.insert(switch.to_owned(), off(class));
-                    if class == CHECKPOINT {
-                        let reason = format!(
-                            "no such connector is configured for {source}->{target}, so the offsets \
-                             of consumer groups are not translated"
-                        );
-                        report.note(class, reason);
-                    }
-                }
+                None => _ = flow.connector.insert(switch.to_owned(), off(class)),
             }
         }
     }

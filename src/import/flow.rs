@@ -1,4 +1,5 @@
-//! From a connector's keys to those of a flow.
+//! From a connector's keys to those of a flow. A key that the file does not name keeps Strait's default, unless the copy could not be
+//! continued with it.
 
 // The codec of the producer.
 mod compression;
@@ -24,8 +25,6 @@ const IDENTITY_POLICIES: [&str; 3] = [
     "io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy",
     "com.amazonaws.kafka.samples.CustomMM2ReplicationPolicy",
 ];
-/// MirrorMaker 2's default, where Strait's is that of the target cluster.
-const REPLICATION_FACTOR: i64 = 2;
 /// The longest interval that Strait takes.
 const LONGEST_REFRESH_SECONDS: i64 = 3_600;
 
@@ -160,12 +159,12 @@ fn policy(reader: &mut Reader<'_>, draft: &mut Draft) {
 }
 
 fn topic_configs(reader: &mut Reader<'_>, draft: &mut Draft) {
-    let factor = reader.number("replication.factor").unwrap_or(REPLICATION_FACTOR);
-    match i16::try_from(factor) {
-        Ok(factor) if factor == -1 || factor > 0 => {
+    match reader.number("replication.factor").map(i16::try_from) {
+        None => {}
+        Some(Ok(factor)) if factor == -1 || factor > 0 => {
             draft.set(reader, "replication_factor", "replication.factor", factor);
         }
-        _ => reader.refuse("replication.factor", "expected -1 (the target's default), or 1 to 32767"),
+        Some(_) => reader.refuse("replication.factor", "expected -1, or 1 to 32767"),
     }
     if let Some(sync) = reader.boolean("sync.topic.configs.enabled") {
         draft.set(reader, "sync_topic_configs", "sync.topic.configs.enabled", sync);
@@ -219,7 +218,7 @@ fn consumer(reader: &mut Reader<'_>, draft: &mut Draft) {
     }
     let name = consumer_key(reader, "isolation.level");
     match reader.text(&name).map(|text| text.to_ascii_lowercase()).as_deref() {
-        None => draft.set(reader, "isolation", &name, "read_uncommitted"),
+        None => {}
         Some(level @ ("read_committed" | "read_uncommitted")) => draft.set(reader, "isolation", &name, level),
         Some(_) => reader.refuse(&name, "expected read_committed or read_uncommitted"),
     }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::properties::Entry;
 use crate::providers::Providers;
 
-use super::names;
 use super::plan::{FlowSettings, Plan, is_repeated, judge, judge_client, judge_connector, judge_unknown};
 use super::report::{MISSING, Report};
 use super::settings::{Reader, Setting, Settings, declared_providers, of_file};
+use super::{names, replicator};
 
 const NOT_ENABLED: &str = "the flow is not enabled";
 const NOT_USED: &str = "no flow that runs here uses the cluster";
@@ -36,7 +36,16 @@ pub(super) fn plan(entries: Vec<Entry>, targets: &[String], report: &mut Report)
     let providers = declared_providers(&all, report);
     let mut reader = Reader { settings: &all, providers: &providers, report };
     let aliases = reader.list("clusters").unwrap_or_default();
-    if aliases.is_empty()
+    if aliases.is_empty() && replicator::has_own_keys(&all) {
+        let reason = format!(
+            "this looks like a file of Confluent Replicator, which Strait reads as a connector in JSON: put its keys into \
+             {{\"name\": \"GROUP\", \"config\": {{\"connector.class\": \"{}\", ...}}}}, where GROUP is Replicator's consumer \
+             group, and add the connection settings of its consumer with the prefix `src.kafka.` and those of its producer with \
+             `dest.kafka.`",
+            replicator::CLASS
+        );
+        reader.refuse("clusters", reason);
+    } else if aliases.is_empty()
         && ["bootstrap.servers", "zookeeper.connect"].iter().any(|key| all.contains_key(*key))
     {
         reader.refuse(

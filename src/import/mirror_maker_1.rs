@@ -8,6 +8,7 @@ use super::plan::{FlowSettings, Plan, judge, judge_client};
 use super::replicator::{self, GROUP, REMOTE_NAME, own};
 use super::report::{MISSING, Report};
 use super::settings::{Setting, Settings, declared_providers, of_file};
+use crate::providers::Providers;
 use crate::{Failure, load, properties};
 
 /// The group that uReplicator uses if its file names none.
@@ -86,18 +87,37 @@ impl ClientFiles {
             producer.insert(BOOTSTRAP.to_owned(), brokers);
         }
         let providers = declared_providers(&both(&consumer, &producer), report);
+        let include = own("--include", self.include.as_deref().unwrap_or_default());
+        let mappings = self.topic_mappings.as_deref().map(|path| read(Some(path), report)).transpose()?;
+        Ok(Clients { consumer, producer, include, mappings, providers }.plan(report))
+    }
+}
+
+/// What MirrorMaker 1 or uReplicator is told, in files or in a resource of Strimzi.
+pub(super) struct Clients {
+    pub(super) consumer: Settings,
+    pub(super) producer: Settings,
+    pub(super) include: Setting,
+    /// Only uReplicator renames topics.
+    pub(super) mappings: Option<Settings>,
+    pub(super) providers: Providers,
+}
+
+impl Clients {
+    pub(super) fn plan(self, report: &mut Report) -> Plan {
         let mut connector = replicator::defaults();
-        connector.insert("sync.topic.configs.enabled".to_owned(), own("--producer-config", "false"));
-        connector.insert("topics.exclude".to_owned(), own("--include", "__.*"));
-        connector.insert("topics".to_owned(), topics(self.include.as_deref().unwrap_or_default(), report));
-        connector.extend(self.group(&consumer, report).map(|group| (GROUP.to_owned(), group)));
-        for (topic, remote) in read(self.topic_mappings.as_deref(), report)? {
+        // Somebody has configured the existing remote topics by hand, and a sync could shorten their retention.
+        connector.insert("sync.topic.configs.enabled".to_owned(), own(&self.include.key, "false"));
+        connector.insert("topics.exclude".to_owned(), own(&self.include.key, "__.*"));
+        connector.insert("topics".to_owned(), topics(&self.include, report));
+        connector.extend(self.group(report).map(|group| (GROUP.to_owned(), group)));
+        for (topic, remote) in self.mappings.into_iter().flatten() {
             match remote.value.trim().is_empty() {
                 true => report.note(&remote.key, "the line has no second name, so the topic keeps its name"),
                 false => _ = connector.insert(format!("{REMOTE_NAME}{topic}"), remote),
             }
         }
-        let clusters = [("source", "consumer", consumer), ("target", "producer", producer)]
+        let clusters = [("source", "consumer", self.consumer), ("target", "producer", self.producer)]
             .map(|(side, role, file)| (side.to_owned(), client((side, role), file, &mut connector, report)));
         let flow = FlowSettings {
             source: "source".to_owned(),
@@ -108,13 +128,13 @@ impl ClientFiles {
             connector_name: None,
             way_back: None,
         };
-        Ok(Plan { clusters: clusters.into(), flows: vec![flow], providers })
+        Plan { clusters: clusters.into(), flows: vec![flow], providers: self.providers }
     }
 
-    fn group(&self, consumer: &Settings, report: &mut Report) -> Option<Setting> {
-        let named = consumer.get("group.id").filter(|group| !group.value.trim().is_empty()).cloned();
+    fn group(&self, report: &mut Report) -> Option<Setting> {
+        let named = self.consumer.get("group.id").filter(|group| !group.value.trim().is_empty()).cloned();
         let is_ureplicator =
-            self.topic_mappings.is_some() || consumer.keys().any(|name| is_of_zookeeper(name));
+            self.mappings.is_some() || self.consumer.keys().any(|name| is_of_zookeeper(name));
         let group = named.or_else(|| is_ureplicator.then(|| own("group.id", DEFAULT_GROUP)));
         match &group {
             None => report.refuse("group.id in --consumer-config", MISSING, "expected the replicator's consumer group"),
@@ -150,13 +170,13 @@ fn both(consumer: &Settings, producer: &Settings) -> Settings {
 }
 
 /// MirrorMaker 1 ignores all spaces in its pattern, and quotes around it.
-fn topics(include: &str, report: &mut Report) -> Setting {
-    let pattern = include.replace(' ', "");
+fn topics(include: &Setting, report: &mut Report) -> Setting {
+    let pattern = include.value.replace(' ', "");
     let pattern = pattern.trim_matches(['"', '\'']);
     if pattern.trim_matches(',').is_empty() {
-        report.refuse("--include", include, "expected regular expressions, separated by commas");
+        report.refuse(&include.key, &include.value, "expected regular expressions, separated by commas");
     }
-    own("--include", pattern)
+    own(&include.key, pattern)
 }
 
 fn is_of_zookeeper(name: &str) -> bool {

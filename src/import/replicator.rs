@@ -31,16 +31,23 @@ const RENAMED: [(&str, &str); 5] = [
     ("src.consumer.auto.offset.reset", "source.consumer.auto.offset.reset"),
     ("src.consumer.isolation.level", "source.consumer.isolation.level"),
 ];
-/// Replicator and MirrorMaker 1 keep names, and write neither ACLs nor MirrorMaker 2's internal topics.
-const DEFAULTS: [(&str, &str); 7] = [
+/// Replicator and MirrorMaker 1 keep names, and write none of MirrorMaker 2's internal topics.
+const DEFAULTS: [(&str, &str); 5] = [
     ("replication.policy.class", "org.apache.kafka.connect.mirror.IdentityReplicationPolicy"),
-    ("replication.factor", "-1"),
-    ("sync.topic.acls.enabled", "false"),
     ("emit.checkpoints.enabled", "false"),
     ("emit.heartbeats.enabled", "false"),
     ("emit.offset-syncs.enabled", "false"),
     ("heartbeats.replication.enabled", "false"),
 ];
+
+/// Whether a properties file has keys of Replicator, such as the `replication.properties` of its executable.
+pub(super) fn has_own_keys(file: &Settings) -> bool {
+    file.keys().any(|key| {
+        SELECTION.contains(&key.as_str())
+            || key == RENAME_FORMAT
+            || SIDES.iter().any(|(prefix, _)| key.starts_with(prefix))
+    })
+}
 
 /// The settings of the equivalent `MirrorSourceConnector`. Each keeps its original key for messages.
 pub(super) fn as_mirror_maker(reader: &mut Reader<'_>, connector_name: Option<&str>) -> Settings {
@@ -59,21 +66,12 @@ pub(super) fn as_mirror_maker(reader: &mut Reader<'_>, connector_name: Option<&s
         });
     }
     topics(reader, &mut settings);
-    let translates = reader.number("offset.translator.tasks.max") != Some(0);
-    settings.insert(
-        "sync.group.offsets.enabled".to_owned(),
-        own("offset.translator.tasks.max", &translates.to_string()),
-    );
-    if translates {
+    if reader.number("offset.translator.tasks.max") == Some(0) {
+        settings.insert("sync.group.offsets.enabled".to_owned(), own("offset.translator.tasks.max", "false"));
+    } else {
         reader.note(
             "connector.class",
             "offsets of all groups are translated, not only of those with Replicator's interceptor",
-        );
-    }
-    if reader.raw("dest.topic.replication.factor").is_none() {
-        reader.note(
-            "connector.class",
-            "new topics get the target's default replication factor, not the source topic's",
         );
     }
     match reader.raw(GROUP_ID).cloned().or(connector_name.map(|name| own("name", name))) {

@@ -4,6 +4,8 @@
 mod cluster;
 // Its login with OAuth.
 mod oauth;
+// The resource of MirrorMaker 1.
+pub(super) mod version_1;
 
 use serde_json::{Map, Value};
 

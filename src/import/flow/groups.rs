@@ -18,9 +18,9 @@ const LOCATION: &str = "offset-syncs.topic.location";
 const LONGEST_SECONDS: i64 = 3_600;
 
 pub(super) fn translate(reader: &mut Reader<'_>, draft: &mut Draft) {
-    // MirrorMaker 2 leaves groups at the target alone unless it is told otherwise.
-    let sync = reader.boolean(SYNC).unwrap_or(false);
-    draft.set(reader, "sync_groups", SYNC, sync);
+    if let Some(sync) = reader.boolean(SYNC) {
+        draft.set(reader, "sync_groups", SYNC, sync);
+    }
     if let Some(checkpoints) = reader.boolean(CHECKPOINTS) {
         draft.set(reader, "checkpoints", CHECKPOINTS, checkpoints);
     }

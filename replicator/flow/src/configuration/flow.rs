@@ -218,17 +218,25 @@ impl Flow {
         ConfigRules::new(&self.topic_configs_exclude, defaults_from)
     }
 
-    /// A pattern that can't match would silently leave topics out, or in.
+    /// Exclusions that no topic can match. They leave nothing out, as in MirrorMaker 2.
+    pub(super) fn idle_exclusions(&self) -> impl Iterator<Item = String> {
+        self.topics_exclude.iter().filter_map(|pattern| {
+            let part = impossible_part(pattern)?;
+            Some(format!("`{pattern}` in topics_exclude of {} can't exclude what it names, because no name has `{part}`", self.id()))
+        })
+    }
+
+    /// A pattern that can't match would silently leave topics out.
     fn validate_topic_patterns(&self, key: &str, problems: &mut Vec<Problem>) {
-        let of_list = |name: &'static str, patterns: &[String]| -> Vec<(String, String)> {
-            let patterns = patterns.iter().enumerate();
-            patterns.map(|(at, pattern)| (format!("{key}.{name}[{at}]"), pattern.clone())).collect()
-        };
+        let topics = self
+            .topics
+            .iter()
+            .enumerate()
+            .map(|(at, pattern)| (format!("{key}.topics[{at}]"), pattern.clone()));
         let starts =
             self.topic_starts.keys().map(|name| (format!("{key}.topic_initial_offsets"), name.clone()));
         let renamed = (format!("{key}.rename_pattern"), self.rename_pattern.clone());
-        let patterns = [of_list("topics", &self.topics), of_list("topics_exclude", &self.topics_exclude)];
-        for (key, pattern) in patterns.into_iter().flatten().chain(starts).chain([renamed]) {
+        for (key, pattern) in topics.chain(starts).chain([renamed]) {
             if let Some(part) = impossible_part(&pattern) {
                 let allowed = format!("a pattern that a topic's name can match, and no name has `{part}`");
                 problems.push(problem(&key, &pattern, &allowed));

@@ -171,6 +171,7 @@ impl Configuration {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = names::shared_topics(self);
         warnings.extend(self.flows.iter().filter_map(|flow| self.excess_shards(flow)));
+        warnings.extend(self.flows.iter().flat_map(Flow::idle_exclusions));
         warnings
     }
 

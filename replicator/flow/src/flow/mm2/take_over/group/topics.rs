@@ -36,6 +36,8 @@ struct Log {
     offsets: Range<i64>,
     /// The end including open transactions.
     written: i64,
+    /// Reads the records between the end of `offsets` and `written`, if they count.
+    behind_open_transaction: Option<PartitionReader>,
 }
 
 /// All partitions of a topic, as they were at one moment.
@@ -69,7 +71,12 @@ impl Topics {
         let of_originals = |reader: PartitionReader| {
             reader.with_record_rules(rules.clone()).without(writers.at_source.clone())
         };
-        let source = Logs::list(&take_over.source, topic, is_committed, of_originals).await?;
+        let mut source = Logs::list(&take_over.source, topic, is_committed, &of_originals).await?;
+        // Unless it was told otherwise, the former replicator has not waited for the end of a transaction.
+        for (partition, log) in &mut source.partitions {
+            let reader = PartitionReader::new(take_over.source.clone(), topic.to_owned(), *partition);
+            log.behind_open_transaction = Some(of_originals(reader));
+        }
         Ok(Self { source, remote })
     }
 
@@ -243,7 +250,10 @@ impl Logs {
         for (partition, leader) in reader(0).led().await? {
             let reader = reader(partition);
             let leader = leader.ok_or_else(|| reader.no_leader())?;
-            logs.partitions.insert(partition, Log { reader, leader, offsets: 0..0, written: 0 });
+            logs.partitions.insert(
+                partition,
+                Log { reader, leader, offsets: 0..0, written: 0, behind_open_transaction: None },
+            );
         }
         let written = logs.offsets(ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await?;
         let starts = logs.offsets(ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await?;
@@ -297,10 +307,14 @@ impl Log {
     /// Gives the records from an offset up to the listed end, while `take` returns true.
     async fn read(&self, from: i64, mut take: impl FnMut(OpenBatch) -> bool) -> Result<(), TakeOverError> {
         let mut offset = from;
-        while offset < self.offsets.end {
-            let wanted = offset..self.offsets.end;
-            for mut batch in self.reader.batches(&self.leader, offset).await? {
-                offset = offset.max(batch.next_offset);
+        loop {
+            let (reader, wanted) = match &self.behind_open_transaction {
+                _ if offset < self.offsets.end => (&self.reader, offset..self.offsets.end),
+                Some(reader) if offset < self.written => (reader, offset..self.written),
+                _ => return Ok(()),
+            };
+            for mut batch in reader.batches(&self.leader, offset).await? {
+                offset = offset.max(batch.next_offset).min(wanted.end);
                 batch.records.retain(|record| wanted.contains(&record.offset));
                 if !take(batch) {
                     return Ok(());
@@ -313,6 +327,5 @@ impl Log {
                 return Err(TakeOverError::Partition { reason, is_unauthorized: false });
             }
         }
-        Ok(())
     }
 }
