@@ -154,6 +154,9 @@ pub struct FlowStatus {
     pub paused_until_ms: Option<i64>,
     #[serde(skip)]
     pub partitions: Vec<PartitionStatus>,
+    /// `partitions` has all that the source had at this time, apart from those of other workers.
+    #[serde(skip)]
+    pub topics_listed_at_ms: Option<i64>,
     /// Topics that are not copied although somebody may expect it.
     #[serde(skip)]
     pub not_copied: Arc<Vec<TopicNotCopied>>,
@@ -263,6 +266,7 @@ impl DaemonStatus {
             partition_count: 0,
             paused_until_ms: None,
             partitions: Vec::new(),
+            topics_listed_at_ms: None,
             not_copied: Arc::default(),
             losses: LossStatus::default(),
             groups: Arc::default(),

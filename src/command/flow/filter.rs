@@ -30,7 +30,7 @@ impl PartitionFilter {
     pub(super) fn read(&self, daemon: &DaemonArguments, flow: &str) -> Result<Value, Failure> {
         let path = ["v1", "flows", flow, "partitions"];
         let mut answer = daemon.read_rows(&path, self.query())?;
-        let PartitionList { partitions } = parse(&answer)?;
+        let PartitionList { partitions, .. } = parse(&answer)?;
         if let Some(topic) = self.topic.iter().find(|topic| partitions.iter().all(|one| one.topic != **topic))
         {
             let message = format!(

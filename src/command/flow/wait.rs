@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 
 use super::choice::FlowChoice;
 use crate::command::daemon::answers::failover::Readiness;
-use crate::command::daemon::answers::flows::{Flow, HealthTime, Partition, PartitionList, Workers};
+use crate::command::daemon::answers::flows::{
+    Flow, HealthTime, Partition, PartitionList, TopicList, TopicNotCopied, Workers,
+};
 use crate::command::daemon::{DaemonArguments, Request};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::progress::Progress;
@@ -33,7 +35,9 @@ const MOVING: [&str; 8] = [
 ];
 
 #[derive(clap::Args)]
-#[command(after_help = "The exit code is 3 if a partition that is behind is paused or stopped.")]
+#[command(
+    after_help = "The exit code is 3 if a partition that is behind is paused or stopped, or if a topic cannot be copied."
+)]
 pub(super) struct Arguments {
     #[command(flatten)]
     flow: FlowChoice,
@@ -53,33 +57,59 @@ struct Distance {
     total: i64,
     left: i64,
     unmeasured: usize,
+    /// The source may have had further partitions when the wait began.
+    may_lack_topics: bool,
     /// A partition that is behind and does not move.
     stopped: Option<String>,
 }
 
-impl Distance {
-    /// A worker lists only its own partitions, but its `readiness` covers all. They have caught up once the oldest record that may be
-    /// missing is younger than the wait.
-    fn of_workers(readiness: &Readiness, since_ms: i64) -> Self {
+/// A worker lists only its own partitions, but its readiness covers all.
+#[derive(Default)]
+struct WorkersGoal {
+    /// When readiness first covered all topics. A partition that was found during the wait counts its lag from then at the latest.
+    all_found_at_ms: Option<i64>,
+}
+
+impl WorkersGoal {
+    /// Workers have caught up once nothing is missing, or the oldest record that may be missing is younger than the wait.
+    fn measure(&mut self, readiness: &Readiness, since_ms: i64) -> Distance {
         let Readiness { loss, evaluated_at_ms, .. } = readiness;
+        let may_lack_topics = loss.topics_listed_at_ms <= Some(since_ms);
         let is_fresh = loss.measured_at_ms > Some(since_ms);
-        if is_fresh
-            && loss.seconds.is_some_and(|seconds| evaluated_at_ms - (seconds * 1_000.0) as i64 > since_ms)
-        {
-            return Self::default();
+        if !may_lack_topics {
+            let found_at_ms = *self.all_found_at_ms.get_or_insert(*evaluated_at_ms);
+            let is_young = |seconds: f64| evaluated_at_ms - (seconds * 1_000.0) as i64 > found_at_ms;
+            if is_fresh && (loss.records == Some(0) || loss.seconds.is_some_and(is_young)) {
+                return Distance::default();
+            }
         }
         let left = loss.records.unwrap_or_default();
-        let failed = readiness.failures().find(|check| check.check == "partitions");
+        let is_late = *evaluated_at_ms > since_ms + REPORT_DELAY_MS;
         // A partition without a position leaves the loss unknown for good.
-        let is_lasting = is_fresh || *evaluated_at_ms > since_ms + REPORT_DELAY_MS;
-        let stopped = failed.filter(|_| is_lasting).map(|check| check.found.clone());
-        Self { total: left, left, unmeasured: usize::from(!is_fresh || left == 0), stopped }
+        let failed = readiness.failures().find(|check| match check.check.as_str() {
+            "partitions" => is_fresh || is_late,
+            "remote_topics" => may_lack_topics && is_late && check.found.contains("is not copied"),
+            _ => false,
+        });
+        let stopped = failed.map(|check| check.found.clone());
+        Distance {
+            total: left,
+            left,
+            unmeasured: usize::from(!is_fresh || left == 0),
+            may_lack_topics,
+            stopped,
+        }
     }
 }
 
 impl Goals {
-    fn measure(&mut self, partitions: &[Partition], since_ms: i64) -> Distance {
-        let mut distance = Distance { unmeasured: usize::from(partitions.is_empty()), ..Distance::default() };
+    fn measure(&mut self, list: &PartitionList, since_ms: i64) -> Distance {
+        let PartitionList { partitions, topics_listed_at_ms } = list;
+        let mut distance = Distance {
+            unmeasured: usize::from(partitions.is_empty()),
+            may_lack_topics: *topics_listed_at_ms <= Some(since_ms),
+            ..Distance::default()
+        };
         for Partition { topic, partition: number, state, position, source_end, lag_measured_at_ms, .. } in
             partitions
         {
@@ -110,56 +140,57 @@ impl Goals {
 pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
     let (flow, timeout) = (arguments.flow.copying(daemon)?, arguments.timeout);
     let path = ["v1", "flows", flow, "partitions"];
-    let read = || daemon.call_as(&Request::get(&path)).map(|list: PartitionList| list.partitions);
+    let read = || daemon.call_as::<PartitionList>(&Request::get(&path));
+    // This fails at once if there is no such flow, or no daemon.
+    read()?;
     // By the daemon's clock, which may differ from this machine's.
-    let since_ms = read()?
-        .iter()
-        .filter_map(|partition| partition.lag_measured_at_ms)
-        .max()
-        .map_or(0, |at_ms| at_ms + 10);
+    let since_ms = daemon.read_as::<HealthTime>(&["v1", "health"])?.evaluated_at_ms;
     let (begun, mut goals, mut progress) = (Instant::now(), Goals::default(), Progress::new());
-    let (worker_since_ms, mut pause, mut largest) = (time_of_worker(daemon)?, INTERVAL, 0);
+    let (mut workers, mut pause, mut largest) = (has_workers(daemon).then(WorkersGoal::default), INTERVAL, 0);
     loop {
         std::thread::sleep(pause);
-        let partitions = match read() {
-            Err(failure) if failure.cause() == Some(Cause::Unreachable) => Vec::new(),
+        let list = match read() {
+            Err(failure) if failure.cause() == Some(Cause::Unreachable) => PartitionList::default(),
             other => other?,
         };
+        let partitions = &list.partitions;
         pause = INTERVAL * (partitions.len() / PARTITIONS_PER_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
-        let Distance { total, left, unmeasured, stopped } = match worker_since_ms {
-            None => goals.measure(&partitions, since_ms),
-            Some(since_ms) => match daemon.read_as(&["v1", "flows", flow, "readiness"]) {
+        let Distance { total, left, unmeasured, may_lack_topics, mut stopped } = match &mut workers {
+            None => goals.measure(&list, since_ms),
+            Some(goal) => match daemon.read_as(&["v1", "flows", flow, "readiness"]) {
                 Err(failure) if failure.cause() == Some(Cause::Unreachable) => {
                     Distance { unmeasured: 1, ..Distance::default() }
                 }
-                other => Distance::of_workers(&other?, since_ms),
+                other => goal.measure(&other?, since_ms),
             },
         };
+        if left == 0 && stopped.is_none() {
+            stopped = topic_without_copy(daemon, flow);
+        }
+        let is_known = unmeasured == 0 && !may_lack_topics;
         largest = total.max(largest);
         let end = |result: &str| {
-            let count = Some(partitions.len()).filter(|count| *count > 0 && worker_since_ms.is_none());
-            show_end(
-                output,
-                [json!(flow), json!(result), json!(count), json!((unmeasured == 0).then_some(left))],
-            )
+            let count = Some(partitions.len()).filter(|count| *count > 0 && workers.is_none());
+            show_end(output, [json!(flow), json!(result), json!(count), json!(is_known.then_some(left))])
         };
-        let inactivity = (stopped.is_some() || unmeasured > 0).then(|| inactivity(daemon, flow));
+        let inactivity = (stopped.is_some() || !is_known).then(|| inactivity(daemon, flow));
         if let Some(stopped) = inactivity.flatten().or(stopped) {
             drop(progress);
             end("stopped")?;
             return Err(Failure::known(Cause::NotReady, format!("{flow} can't catch up, because {stopped}")));
         }
-        if left == 0 && unmeasured == 0 {
+        if left == 0 && is_known {
             drop(progress);
-            output::tell(&match worker_since_ms {
+            output::tell(&match workers {
                 None => format!("{flow} has caught up; partitions: {}", partitions.len()),
                 Some(_) => format!("{flow} has caught up on all of its workers"),
             });
             return end("caught_up");
         }
         let detail = match unmeasured {
+            0 if may_lack_topics => format!("at least {left} records to copy; the flow may not have found all new topics yet"),
             0 => format!("{left} records to copy"),
-            _ if worker_since_ms.is_some() => {
+            _ if workers.is_some() => {
                 "not all workers have reported their progress yet, which can take 20 s; `strait status` shows whether the flow has stopped".to_owned()
             }
             _ if partitions.is_empty() => "the flow has no partitions yet".to_owned(),
@@ -177,13 +208,21 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
     }
 }
 
-/// The time by the daemon's clock, if other workers may have shards of the flow.
-fn time_of_worker(daemon: &DaemonArguments) -> Result<Option<i64>, Failure> {
+/// Whether other workers may have shards of the flow.
+fn has_workers(daemon: &DaemonArguments) -> bool {
     let workers = daemon.read_as::<Workers>(&["v1", "workers"]);
-    if workers.is_ok_and(|list| list.workers.is_empty() && list.errors.is_empty()) {
-        return Ok(None);
-    }
-    Ok(Some(daemon.read_as::<HealthTime>(&["v1", "health"])?.evaluated_at_ms))
+    !workers.is_ok_and(|list| list.workers.is_empty() && list.errors.is_empty())
+}
+
+/// The reason, if the flow selects a topic that is not copied until somebody acts.
+fn topic_without_copy(daemon: &DaemonArguments, flow: &str) -> Option<String> {
+    let path = ["v1", "flows", flow, "topics"];
+    ["conflict", "refused"].into_iter().find_map(|state| {
+        let list: TopicList =
+            daemon.call_as(&Request { query: vec![("state", state)], ..Request::get(&path) }).ok()?;
+        let TopicNotCopied { topic, reason, .. } = list.not_copied.first()?;
+        Some(format!("{topic} is not copied: {reason}"))
+    })
 }
 
 /// The reason, if the flow rests because of a move.
@@ -210,20 +249,25 @@ mod tests {
 
     #[test]
     fn workers_have_caught_up_when_all_that_may_be_missing_is_younger_than_the_wait() {
-        for (case, measured_at_ms, seconds, records, level, expected) in [
-            ("caught up", Some(15_000), 4.0, 9, "ok", (0, 0, false)),
-            ("behind", Some(15_000), 40.0, 9, "ok", (9, 0, false)),
-            ("measured before the wait", Some(9_000), 0.0, 0, "ok", (0, 1, false)),
-            ("a report is missing", None, 4.0, 0, "warning", (0, 1, false)),
-            ("stopped", Some(15_000), 40.0, 9, "failure", (9, 0, true)),
+        // The wait began at 10 s. The last two columns say when the topics were listed, and since when readiness has covered them.
+        for (case, measured_at_ms, seconds, records, level, expected, listed_at_ms, all_found_at_ms) in [
+            ("caught up", Some(15_000), 4.0, 9, "ok", (0, 0, false), 11_000, Some(12_000)),
+            ("idle", Some(15_000), 4.0, 0, "ok", (0, 0, false), 11_000, None),
+            ("behind", Some(15_000), 40.0, 9, "ok", (9, 0, false), 11_000, Some(12_000)),
+            ("behind in a new topic", Some(15_000), 4.0, 9, "ok", (9, 0, false), 11_000, None),
+            ("listed before the wait", Some(15_000), 0.0, 0, "ok", (0, 1, false), 9_000, None),
+            ("measured before the wait", Some(9_000), 0.0, 0, "ok", (0, 1, false), 11_000, None),
+            ("a report is missing", None, 4.0, 0, "warning", (0, 1, false), 11_000, None),
+            ("stopped", Some(15_000), 40.0, 9, "failure", (9, 0, true), 11_000, None),
         ] {
             let readiness = json!({
                 "flow": "a--b", "is_ready": false, "evaluated_at_ms": 20_000, "replay": [],
-                "loss": { "measured_at_ms": measured_at_ms, "seconds": seconds, "records": records, "partitions": [] },
+                "loss": { "measured_at_ms": measured_at_ms, "topics_listed_at_ms": listed_at_ms, "seconds": seconds, "records": records,
+                    "partitions": [] },
                 "checks": [{ "check": "partitions", "level": level, "found": "t-0 is refused", "fix": "" }],
             });
             let Distance { left, unmeasured, stopped, .. } =
-                Distance::of_workers(&parse(&readiness).expect(case), 10_000);
+                WorkersGoal { all_found_at_ms }.measure(&parse(&readiness).expect(case), 10_000);
             assert_eq!((left, unmeasured, stopped.is_some()), expected, "{case}");
         }
     }
@@ -234,8 +278,8 @@ mod tests {
         let mut at = |position: Option<i64>, end: i64, state: &str, at_ms: i64| {
             let partition = json!({ "topic": "t", "partition": 0, "position": position, "source_end": end, "state": state,
                 "detail": "", "lag_measured_at_ms": at_ms });
-            let Distance { total, left, unmeasured, stopped } =
-                goals.measure(&[parse(&partition).expect("a partition")], 5);
+            let Distance { total, left, unmeasured, stopped, .. } =
+                goals.measure(&parse(&json!({ "partitions": [partition] })).expect("a list"), 5);
             (total, left, unmeasured, stopped.is_some())
         };
         assert_eq!(at(None, 100, "waiting", 9), (0, 0, 1, false));

@@ -93,6 +93,8 @@ struct OfPartitions {
 #[derive(Serialize, ToSchema)]
 struct PartitionList {
     partitions: Vec<PartitionStatus>,
+    /// The list lacks no partition that the source had at this time, apart from those of other workers. Null while that is not known.
+    topics_listed_at_ms: Option<i64>,
     /// For the next page; null on the last one.
     next_page_token: Option<String>,
 }
@@ -108,13 +110,15 @@ async fn list_partitions(
     Query(asked): Query<OfPartitions>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<PartitionList>, Problem> {
-    let partitions = find(&status, &flow)?.partitions.into_iter().filter(|one| {
+    let flow = find(&status, &flow)?;
+    let topics_listed_at_ms = flow.topics_listed_at_ms;
+    let partitions = flow.partitions.into_iter().filter(|one| {
         is_asked(asked.topic.as_deref(), &one.topic)
             && is_asked(asked.state.as_deref(), one.state.as_str())
             && is_asked(asked.behind, one.lag_records != Some(0))
     });
     let (partitions, next_page_token) = paging.page(partitions, |one| (one.topic.clone(), one.partition))?;
-    Ok(Json(PartitionList { partitions, next_page_token }))
+    Ok(Json(PartitionList { partitions, topics_listed_at_ms, next_page_token }))
 }
 
 /// Which entries of the ledger are asked for.

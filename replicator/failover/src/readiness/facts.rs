@@ -199,6 +199,8 @@ pub struct TargetPartition {
 #[derive(Clone, Debug, Default)]
 pub struct CopyFacts {
     pub partitions: Vec<PartitionFacts>,
+    /// `partitions` has all that the source had at this time, apart from those of other workers.
+    pub topics_listed_at_ms: Option<i64>,
     /// The partitions with `offsets = "same"`.
     pub same_offsets: Vec<SameOffsetsFacts>,
     /// The transactions that flows have open in remote partitions.

@@ -49,6 +49,7 @@ pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
             .rpo_seconds
             .filter(|seconds| !copy.has_hidden_topics && (records.is_some() || *seconds > 0.0)),
         measured_at_ms,
+        topics_listed_at_ms: copy.topics_listed_at_ms,
         partitions: worst.into_iter().take(MOST_PARTITIONS).filter_map(PartitionFacts::loss).collect(),
     }
 }

@@ -118,6 +118,8 @@ pub struct LossEstimate {
     pub seconds: Option<f64>,
     /// When the source's end was known last, milliseconds since 1970: what was written later is lost too.
     pub measured_at_ms: Option<i64>,
+    /// The estimate covers every partition that the source had at this time. Null while that is not known.
+    pub topics_listed_at_ms: Option<i64>,
     /// The worst partitions first, at most 10.
     pub partitions: Vec<PartitionLoss>,
 }

@@ -88,6 +88,7 @@ fn well() -> Facts {
             cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
+            topics_listed_at_ms: None,
             open_at_target: Vec::new(),
             same_offsets: Vec::new(),
             partitions: vec![partition()],
@@ -752,6 +753,23 @@ fn worker(name: &str, change: fn(&mut Facts)) -> WorkerReadiness {
         has_partitions: facts.copy.has_application_topics,
         has_first_shard: !facts.is_synced_elsewhere,
         ..WorkerReadiness::new(name.to_owned(), Readiness::of(&facts))
+    }
+}
+
+#[test]
+fn the_loss_covers_the_topics_that_every_shard_has_listed() {
+    let listed = |at_ms, has_shards| {
+        let mut worker = WorkerReadiness { has_shards, has_partitions: false, ..worker("a", |_| {}) };
+        worker.readiness.loss.topics_listed_at_ms = at_ms;
+        worker
+    };
+    for (other, is_whole, expected) in [
+        (listed(Some(3), true), true, Some(3)),
+        (listed(None, true), true, None),
+        (listed(None, false), true, Some(5)),
+        (listed(Some(3), true), false, None),
+    ] {
+        assert_eq!(listed(Some(5), true).with_others(&[other], is_whole).loss.topics_listed_at_ms, expected);
     }
 }
 

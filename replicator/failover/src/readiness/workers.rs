@@ -14,6 +14,9 @@ use super::{Check, CheckResult, Level, LossEstimate, Readiness};
 pub struct WorkerReadiness {
     pub worker: String,
     pub readiness: Readiness,
+    /// It runs a shard, to which a new partition may belong.
+    #[serde(default)]
+    pub has_shards: bool,
     /// It copies partitions of applications.
     pub has_partitions: bool,
     /// It syncs the groups, the permissions and the schemas.
@@ -51,7 +54,7 @@ fn judge_of(check: Check) -> Judge {
 
 impl WorkerReadiness {
     pub fn new(worker: String, readiness: Readiness) -> Self {
-        Self { worker, readiness, has_partitions: false, has_first_shard: false }
+        Self { worker, readiness, has_shards: false, has_partitions: false, has_first_shard: false }
     }
 
     /// Its result of a check, if that can add to what another worker has found.
@@ -95,6 +98,9 @@ impl WorkerReadiness {
         let longest = copying.iter().try_fold(0.0, |longest, one| Some(one.drain_seconds?.max(longest)));
         whole.drain_seconds = longest.filter(|_| is_whole);
         whole.loss = total_loss(&copying, whole.evaluated_at_ms, is_whole);
+        let listed =
+            all.iter().filter(|one| one.has_shards).map(|one| one.readiness.loss.topics_listed_at_ms);
+        whole.loss.topics_listed_at_ms = listed.min().flatten().filter(|_| is_whole);
         whole
     }
 }
@@ -135,6 +141,7 @@ fn total_loss(copying: &[&Readiness], at_ms: i64, is_whole: bool) -> LossEstimat
             .reduce(f64::max)
             .filter(|_| is_measured || losses().any(|loss| loss.seconds > Some(0.0))),
         measured_at_ms: losses().map(|loss| loss.measured_at_ms).min().flatten().filter(|_| is_measured),
+        topics_listed_at_ms: None,
         partitions,
     }
 }

@@ -21,6 +21,8 @@ pub(super) struct Measured {
     pub(super) total: Option<(TotalLag, Instant)>,
     /// Positions as they are stored; counts while no part of the flow lists its own.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
+    /// When the source was asked for the list of these partitions.
+    pub(super) topics_listed_at_ms: Option<i64>,
 }
 
 type Ends = BTreeMap<String, BTreeMap<i32, SourceEnd>>;
@@ -106,12 +108,18 @@ impl DaemonStatus {
     }
 
     /// Partitions of a flow that copies nothing here, with their stored positions.
-    pub(crate) fn set_stored_partitions(&self, flow: &str, partitions: Option<Vec<PartitionStatus>>) {
+    pub(crate) fn set_stored_partitions(
+        &self,
+        flow: &str,
+        partitions: Option<Vec<PartitionStatus>>,
+        listed_at_ms: Option<i64>,
+    ) {
         self.update(flow, |flow| {
             let name = |partition: &PartitionStatus| (partition.topic.clone(), partition.partition);
             let before = flow.measured.partitions.take().unwrap_or_default();
             let before: BTreeMap<_, _> =
                 before.iter().map(|one| (name(one), (one.end, one.level_at, one.was_level))).collect();
+            flow.measured.topics_listed_at_ms = listed_at_ms.filter(|_| partitions.is_some());
             flow.measured.partitions = partitions;
             for partition in flow.measured.partitions.iter_mut().flatten() {
                 if let Some((end, level_at, was_level)) = before.get(&name(partition)) {

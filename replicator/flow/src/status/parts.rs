@@ -1,6 +1,6 @@
 //! What the parts of a flow that run here add to its status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_replicator_core::copy::StateName;
@@ -43,6 +43,8 @@ pub struct ShardStatus {
     pub target_link: Link,
     /// None before it is known which they are.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
+    /// `partitions` has all that the source had at this time.
+    pub(crate) topics_listed_at_ms: Option<i64>,
     /// When each broker of the source last answered a fetch.
     answered: BTreeMap<i32, Instant>,
     pub(super) without_leader: BTreeMap<(String, i32), WithoutLeader>,
@@ -68,6 +70,7 @@ impl ShardStatus {
             source_link: Link::default(),
             target_link: Link::default(),
             partitions: None,
+            topics_listed_at_ms: None,
             answered: BTreeMap::new(),
             without_leader: BTreeMap::new(),
             hidden_topics: Vec::new(),
@@ -96,7 +99,7 @@ impl ShardStatus {
     pub fn leave_to_others(&mut self, state: StateName) {
         self.state = state;
         (self.records_per_second, self.bytes_per_second) = (0.0, 0.0);
-        self.partitions = None;
+        (self.partitions, self.topics_listed_at_ms) = (None, None);
         self.without_leader.clear();
         self.hidden_topics.clear();
     }
@@ -119,6 +122,12 @@ impl ShardStatus {
                 partition.see_end(SourceEnd { at: *at, ..end });
             }
         }
+    }
+
+    /// Whether each of these partitions is shown.
+    pub(crate) fn shows_all(&self, wanted: &BTreeSet<(&str, i32)>) -> bool {
+        let is_wanted = |one: &&PartitionStatus| wanted.contains(&(one.topic.as_str(), one.partition));
+        self.partitions.as_ref().is_some_and(|shown| shown.iter().filter(is_wanted).count() == wanted.len())
     }
 
     /// Takes in the states of partitions. The part's state is that of the worst, or `moving` where all move.
@@ -209,6 +218,15 @@ impl Shards {
             .count()
     }
 
+    /// The earliest of the shards that no other daemon runs, unless one of them has none.
+    fn topics_listed_at_ms(&self) -> Option<i64> {
+        let own = self
+            .running
+            .values()
+            .filter(|shard| ![StateName::Standby, StateName::Fenced].contains(&shard.state));
+        own.map(|shard| shard.topics_listed_at_ms).min().flatten()
+    }
+
     pub(super) fn have_partitions(&self) -> bool {
         self.running.values().any(|shard| shard.partitions.is_some())
     }
@@ -236,6 +254,10 @@ impl FlowStatus {
             merged.not_copied =
                 Arc::new(self.not_copied.iter().filter(|topic| !topic.state.is_problem()).cloned().collect());
         }
+        merged.topics_listed_at_ms = match parts.have_partitions() {
+            true => parts.topics_listed_at_ms(),
+            false => self.measured.topics_listed_at_ms,
+        };
         merged.records_total = parts.records_before;
         merged.bytes_total = parts.bytes_before;
         merged.repeated_records_total = parts.repeated_before;

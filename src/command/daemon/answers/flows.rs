@@ -46,9 +46,10 @@ pub(crate) struct FlowError {
     pub(crate) error: String,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 pub(crate) struct PartitionList {
     pub(crate) partitions: Vec<Partition>,
+    pub(crate) topics_listed_at_ms: Option<i64>,
 }
 
 #[derive(Debug, Deserialize)]

@@ -92,11 +92,12 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
         // A worker that has no shard of a running flow shows none of its partitions.
         if looks == 0 || parts.is_shared && !flow.paused {
             // A later pause must not show the positions from before the flow ran.
-            status.set_stored_partitions(&id, None);
+            status.set_stored_partitions(&id, None, None);
             status.set_hidden_topics(&id, Vec::new());
             stored.forget();
         } else if looks >= LOOKS_BEFORE_STORED {
-            status.set_stored_partitions(&id, stored.partitions(source, target).await);
+            let partitions = stored.partitions(source, target).await;
+            status.set_stored_partitions(&id, partitions, stored.listed_at_ms());
             status.set_hidden_topics(&id, stored.hidden_topics());
             // A paused flow does not load its ledger, and operations add to it.
             if flow.paused

@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 use tracing::debug;
 
 use super::cluster::WatchedCluster;
+use crate::clock::unix_ms;
 use crate::cluster_id::stored_id;
 use crate::configuration::Flow;
 use crate::flow::hidden_topics::HiddenTopicSearch;
@@ -33,6 +34,7 @@ type Positions = BTreeMap<(String, i32), (i64, Option<SameOffsetsStatus>)>;
 /// Selected partitions of the source.
 struct Listed {
     at: Instant,
+    asked_at_ms: i64,
     /// With their remote topics.
     partitions: Vec<(String, i32, String)>,
     hidden: Vec<HiddenTopic>,
@@ -74,6 +76,11 @@ impl<'a> StoredPositions<'a> {
             status
         });
         Some(partitions.collect())
+    }
+
+    /// When the source was asked for its topics.
+    pub(super) fn listed_at_ms(&self) -> Option<i64> {
+        self.listed.as_ref().map(|listed| listed.asked_at_ms)
     }
 
     /// The topics with a position that the source hid when it was last listed.
@@ -138,6 +145,7 @@ impl<'a> StoredPositions<'a> {
     }
 
     async fn list(&mut self, source: &Cluster, target: Option<Cluster>, positions: &Positions) {
+        let asked_at_ms = unix_ms();
         let Ok(metadata) = source.refresh(None).await else { return };
         // Both were checked with the configuration.
         let Ok(policy) = self.flow.policy() else { return };
@@ -169,7 +177,7 @@ impl<'a> StoredPositions<'a> {
             search.among(copied).await.ok()
         };
         let hidden = timeout(READ_LIMIT, search).await.ok().flatten().unwrap_or_else(|| self.hidden_topics());
-        self.listed = Some(Listed { at: Instant::now(), partitions: listed, hidden });
+        self.listed = Some(Listed { at: Instant::now(), asked_at_ms, partitions: listed, hidden });
     }
 
     /// The topics that the flow leaves out on purpose: the copies of other topics of its target, and the unused copies of deleted ones.

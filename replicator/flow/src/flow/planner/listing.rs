@@ -15,6 +15,7 @@ use super::pacing::{BYTES_PER_SECOND, lasting};
 use super::selection::Selector;
 use super::topic_configs::Settings;
 use super::{PlanError, PlannerContext, Selected};
+use crate::clock::unix_ms;
 use crate::configuration::Flow;
 use crate::flow::Leftovers;
 use crate::flow::acls::SourceDefault;
@@ -54,6 +55,8 @@ pub(super) struct Listing {
 struct Lister {
     latest: Option<Arc<Listing>>,
     read_at: Option<Instant>,
+    /// When the source was last asked for the topics of `latest`.
+    asked_at_ms: i64,
     origins: KnownOrigins,
     selector: Selector,
     /// The leftovers that the latest listing leaves out.
@@ -76,17 +79,25 @@ struct KnownOrigins {
 }
 
 impl Listings {
-    /// The newest listing, read again when its time has come. It is the same as before where nothing changed.
+    /// The newest listing, read again when its time has come. It is the same as before where nothing changed. It has
+    /// every topic that existed at the returned time.
     pub(super) async fn get(
         &self,
         context: &PlannerContext,
         is_urgent: bool,
-    ) -> Result<Arc<Listing>, PlanError> {
+    ) -> Result<(Arc<Listing>, i64), PlanError> {
         let mut lister = self.lister.lock().await;
         lister.follow_settings(context.version);
         match &lister.latest {
-            Some(latest) if !lister.is_due(context, latest, is_urgent) => Ok(latest.clone()),
-            _ => lister.read(context).await,
+            Some(latest) if !lister.is_due(context, latest, is_urgent) => {
+                Ok((latest.clone(), lister.asked_at_ms))
+            }
+            _ => {
+                let asked_at_ms = unix_ms();
+                let listing = lister.read(context).await?;
+                lister.asked_at_ms = asked_at_ms;
+                Ok((listing, asked_at_ms))
+            }
         }
     }
 

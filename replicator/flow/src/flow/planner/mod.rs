@@ -20,6 +20,8 @@ mod hidden_topics;
 mod latest;
 // Partitions without a leader.
 mod leaders;
+// How current the shard's list of partitions is.
+mod listed_at;
 // Metadata of both clusters.
 mod listing;
 // How often clusters are asked.
@@ -175,6 +177,8 @@ pub(super) struct Planner {
     context: PlannerContext,
     /// What was planned last.
     planned: Option<Planned>,
+    /// The last listing whose partitions the status has all shown.
+    shown_version: Option<u64>,
     /// Positions given to the copy task, so that each partition is begun once.
     begun: BTreeMap<TopicPartition, Beginning>,
     /// Remote topics that can't be, and why.
@@ -232,6 +236,7 @@ impl Planner {
         Self {
             context,
             planned: None,
+            shown_version: None,
             begun: BTreeMap::new(),
             conflicts: BTreeMap::new(),
             refused: BTreeMap::new(),
@@ -366,7 +371,8 @@ impl Planner {
         self.read_notes().await?;
         self.forget_copied_ahead().await?;
         let is_urgent = self.look_for_copies().await? || is_urgent;
-        let mut listing = self.context.listings.get(&self.context, is_urgent).await?;
+        let (mut listing, listed_at_ms) = self.context.listings.get(&self.context, is_urgent).await?;
+        self.show_listed_at(&listing, listed_at_ms);
         self.show_hidden_topics(&listing).await?;
         let is_compared = !self.context.shard.is_first() || self.compared_version == Some(listing.version);
         if let Some(Planned { listing: planned, is_complete, at }) = &mut self.planned

@@ -129,6 +129,7 @@ pub(super) fn copy_facts(
         bytes_per_record: (records > 0).then(|| bytes as f64 / records as f64),
         is_throttled: status.state == StateName::Throttled,
         last_loss: kept.last_loss().filter(|_| !status.is_copied_by_others()),
+        topics_listed_at_ms: status.topics_listed_at_ms,
         has_hidden_topics: status.has_hidden_topics(),
         partitions: status.partitions.into_iter().map(partition_facts).collect(),
         error: status.last_error.filter(|_| !only_stands_by),

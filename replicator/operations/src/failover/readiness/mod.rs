@@ -280,6 +280,7 @@ impl Evaluations {
             lock(&known.stranded_topics).clone_from(&selection.stranded_topics);
         }
         let mut own = WorkerReadiness::new(self.context.instance.clone(), Readiness::of(&facts));
+        own.has_shards = self.context.status.runs_here(id);
         own.has_partitions = facts.copy.has_application_topics && self.context.status.has_partitions(id);
         own.has_first_shard = !facts.is_synced_elsewhere;
         let checked = Checked { own, shards };
