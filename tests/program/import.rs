@@ -355,7 +355,10 @@ fn topics_names_and_groups_are_those_of_mirror_maker_2() {
         let mut of_groups = Flow::new("a", "b");
         (of_groups.topics, of_groups.topics_exclude) = (flow.groups, flow.groups_exclude);
         let filter = of_groups.selection(policy).expect("patterns").filter;
-        let included: Vec<&str> = groups.into_iter().filter(|group| filter.includes(group)).collect();
+        // Where a file names no exclusion, Strait's own default decides about the groups of connectors.
+        let is_compared = |group: &&str| *group != "connect-sink" || settings.contains("groups.exclude");
+        let included =
+            Vec::from_iter(groups.into_iter().filter(is_compared).filter(|group| filter.includes(group)));
         assert_eq!(included.join(" "), translated, "{settings}");
     }
 }
@@ -377,8 +380,11 @@ fn patterns_that_match_no_topic_are_named() {
         ("${TOPICS}", "no name has `{`"),
         ("[a-z]{2,8}-events", "splits this pattern at the comma"),
     ] {
-        for key in ["a->b.topics", "a->b.topics.exclude"] {
-            assert_refused_with(&format!("{key} = {value}"), &[key, value, part]);
+        assert_refused_with(&format!("a->b.topics = {value}"), &["a->b.topics", value, part]);
+        let exclusion = format!("a->b.topics.exclude = {value}");
+        match part.starts_with("no name") {
+            true => assert_has(&flow_of(&exclusion).1, &["topics_exclude of a--b", value, part]),
+            false => assert_refused_with(&exclusion, &["a->b.topics.exclude", value, part]),
         }
     }
     assert_refused_with("groups = .*   # all", &["groups = .*   # all: a comment can't follow a value"]);
@@ -416,14 +422,8 @@ fn connectors_of_several_files_belong_together() {
         (true, true, 5_000),
         "{said}"
     );
-    let (configuration, said) = imported(&files[1..2]);
-    assert!(!configuration.flows[0].checkpoints);
-    assert_has(
-        &said,
-        &[
-            "MirrorCheckpointConnector: no such connector is configured for a->b, so the offsets of consumer groups are not",
-        ],
-    );
+    let flow = &imported(&files[1..2]).0.flows[0];
+    assert_eq!((flow.sync_groups, flow.checkpoints), (true, false));
     let (_, said) = import_text("cpc.json", &checkpoint);
     assert_has(&said, &["no enabled org.apache.kafka.connect.mirror.MirrorSourceConnector is in the file"]);
     let properties = TWO.replace("a:1", "elsewhere:1");
@@ -515,7 +515,7 @@ fn resources_stand_among_others() {
         assert_eq!(configuration.flows.len(), 1, "{text}");
     }
     let (_, said) = imported(&[("all.yaml", &format!("{namespace}---\n{one}"))]);
-    assert_has(&said, &["kind Namespace: it is not a KafkaMirrorMaker2"]);
+    assert_has(&said, &["kind Namespace: it describes no replicator"]);
     let second = one.replace(r#""alias": "a""#, r#""alias": "c""#);
     let (configuration, _) = imported(&[("all.yaml", &format!("{one}\n---\n{second}"))]);
     assert_eq!(configuration.flows.iter().map(Flow::id).collect::<Vec<_>>(), ["a--b", "c--b"]);

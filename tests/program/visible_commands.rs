@@ -141,8 +141,9 @@ fn a_wait_prints_its_result_as_json() {
         "GET /v1/flows/east--west/partitions" => {
             now_ms.set(now_ms.get() + 1_000);
             json!({ "partitions": [{ "topic": "orders", "partition": 0, "state": "running", "detail": "",
-                "position": 5, "source_end": 5, "lag_measured_at_ms": now_ms.get() }] })
+                "position": 5, "source_end": 5, "lag_measured_at_ms": now_ms.get() }], "topics_listed_at_ms": now_ms.get() })
         }
+        "GET /v1/health" => health(&[]),
         "GET /v1/flows/west--east" => {
             json!({ "id": "west--east", "source": "west", "target": "east", "state": "paused",
             "inactive": { "is_failed_over": false, "next_step": "" } })

@@ -244,7 +244,7 @@ fn a_connector_of_confluent_replicator_is_imported() {
     assert_eq!(plain["clusters"], clusters);
     let flow = &plain["flows"][0];
     assert_eq!((&flow["topics"], &flow["rename"]), (&json!(["orders\\.eu", "payments"]), &json!("identity")));
-    assert_eq!((&flow["sync_topic_acls"], &flow["heartbeat_interval_ms"]), (&json!(false), &json!(0)));
+    assert_eq!((&flow["checkpoints"], &flow["heartbeat_interval_ms"]), (&json!(false), &json!(0)));
     assert_has(&said, &["topic.poll.interval.ms: Strait has no equivalent"]);
     assert_eq!(flow["import_offsets_from_group"], "replicator");
 

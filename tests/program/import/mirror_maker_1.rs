@@ -2,7 +2,9 @@
 
 use std::process::Output;
 
-use super::{assert_has, import_text, said, strait};
+use strait_replicator::config::Flow;
+
+use super::{assert_has, import_text, imported, said, strait};
 
 const CONSUMER: &str = "bootstrap.servers=a:1\ngroup.id=mirror.1\n";
 const PRODUCER: &str = "bootstrap.servers=b:1\n";
@@ -33,7 +35,11 @@ fn the_files_of_mirror_maker_1_become_one_flow() {
     let consumer = format!("{CONSUMER}auto.offset.reset=latest\nisolation.level=read_committed\n");
     let producer = format!("{PRODUCER}security.protocol=SSL\ncompression.type=lz4\npartitioner.class=a.B\n");
     let output = import(&[consumer, producer], "'orders.*, payments'");
-    assert_eq!(written(&output), include_str!("../../mm2/mirror-maker-1.toml"));
+    let defaults =
+        String::from_iter(Flow::new("a", "b").groups_exclude.iter().map(|pattern| format!("{pattern:?}, ")));
+    let (text, excluded) = (written(&output), format!("groups_exclude = [{defaults}'mirror\\.1']\n"));
+    assert_has(&text, &[&excluded]);
+    assert_eq!(text.replace(&excluded, ""), include_str!("../../mm2/mirror-maker-1.toml"));
     assert_has(
         &said(&output),
         &["auto.offset.reset in consumer.config: ", "partitioner.class in producer.config: "],

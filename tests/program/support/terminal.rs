@@ -105,7 +105,7 @@ pub(crate) fn idle_answer(request: &str) -> Value {
         "active" => json!({ "bootstrap": [] }),
         "readiness:evaluate" => {
             json!({ "flow": "east--west", "is_ready": true, "evaluated_at_ms": 0, "checks": [],
-            "loss": { "partitions": [] }, "replay": [] })
+            "loss": { "records": 0, "partitions": [] }, "replay": [] })
         }
         "operation" | "failover" | "reverse" | "approve" | "abort" => {
             json!({ "id": "1", "kind": "failover", "flow": "east--west",
