@@ -5,6 +5,8 @@ mod logins;
 // MirrorMaker 1 and uReplicator.
 mod mirror_maker_1;
 
+use std::fs::{File, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
@@ -628,4 +630,74 @@ fn files_are_read_in_the_encodings_that_windows_writes() {
 #[test]
 fn a_clusters_key_that_lacks_the_target_is_named() {
     assert_refused("clusters = a", &["clusters = a: it must also list `b`, which a->b.enabled names"]);
+}
+
+/// A resource of Confluent for Kubernetes that runs Replicator.
+const CONFLUENT: &str = "kind: Connector\nmetadata: {name: resource}\nspec:\n  name: copy\n  \
+    class: io.confluent.connect.replicator.ReplicatorSourceConnector\n  \
+    configs: {topic.whitelist: orders, src.kafka.bootstrap.servers: 'a:1', dest.kafka.bootstrap.servers: 'b:1'}\n";
+/// A resource of Strimzi that runs MirrorMaker 1.
+const STRIMZI_1: &str = "kind: KafkaMirrorMaker\nspec:\n  include: orders\n  \
+    consumer: {bootstrapServers: 'a:1', groupId: copy}\n  producer: {bootstrapServers: 'b:1'}\n";
+
+#[test]
+fn a_key_that_no_file_names_keeps_straits_default() {
+    let safety = |flow: &Flow| {
+        let excluded =
+            Vec::from_iter(flow.groups_exclude.iter().filter(|pattern| *pattern != "copy").cloned());
+        (
+            flow.isolation,
+            flow.sync_groups,
+            flow.sync_topic_acls,
+            flow.replication_factor,
+            flow.on_refused,
+            excluded,
+        )
+    };
+    for (name, text) in [
+        ("mm2.properties", TWO),
+        ("connector.json", &connector("Source", r#""topics": "orders""#)),
+        ("strimzi.yaml", &resource("", "")),
+        ("strimzi-1.yaml", STRIMZI_1),
+        ("confluent.yaml", CONFLUENT),
+    ] {
+        assert_eq!(safety(&imported(&[(name, text)]).0.flows[0]), safety(&Flow::new("a", "b")), "{name}");
+    }
+    let (flow, _) =
+        flow_of("a.consumer.isolation.level = read_uncommitted\nsync.group.offsets.enabled = false");
+    assert_eq!((flow.isolation.name(), flow.sync_groups), ("read_uncommitted", false));
+}
+
+#[test]
+fn replicator_is_read_from_confluents_resource_but_not_from_its_own_file() {
+    let flow = &imported(&[("connector.yaml", CONFLUENT)]).0.flows[0];
+    assert_eq!(
+        (flow.topics.join(","), flow.import_offsets_from_group.as_str()),
+        ("orders".to_owned(), "copy")
+    );
+    let (code, said) = import_text("replication.properties", "topic.regex=orders.*\n");
+    assert_eq!(code, Some(2));
+    assert_has(&said, &["Confluent Replicator", "JSON", "src.kafka."]);
+}
+
+#[test]
+fn only_the_owner_can_read_a_written_password() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| folder.path().join(name);
+    let mode = |name: &str| path(name).metadata().expect("a file").permissions().mode() & 0o777;
+    let login = "a.security.protocol = SASL_SSL\na.sasl.mechanism = PLAIN\na.sasl.jaas.config = \
+        org.apache.kafka.common.security.plain.PlainLoginModule required username=\"u\" password=\"canary\";";
+    for (more, output, redirected_mode) in [(login, "secret.toml", 0o600), ("", "plain.toml", 0o644)] {
+        std::fs::write(path("mm2.properties"), format!("{TWO}{more}")).expect("written");
+        let run = |options: &[&str]| {
+            let redirected = File::create(path("redirected.toml")).expect("a file");
+            redirected.set_permissions(Permissions::from_mode(0o644)).expect("a mode");
+            let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+            command.current_dir(&folder).args(["config", "import", "mm2.properties"]).args(options);
+            assert_eq!(command.stdout(redirected).output().expect("it runs").status.code(), Some(0));
+        };
+        run(&["--output", output]);
+        run(&[]);
+        assert_eq!((mode(output), mode("redirected.toml")), (0o600, redirected_mode));
+    }
 }

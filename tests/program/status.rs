@@ -77,3 +77,38 @@ fn a_gateway_shows_client_ids_as_text_and_a_silent_instance_as_unknown() {
     );
     terminal.expect("status east--west gateway -o jsonl", 0, &["\"connections\":null"]);
 }
+
+#[test]
+fn what_a_daemon_cannot_tell_passes_no_check() {
+    let mut set = topic_set("west");
+    set["verdict"] = json!("unknown");
+    let terminal = with_health(health(&[set, topic_set("north")]));
+    terminal.expect("status", 0, &["unknown"]);
+    terminal.expect("status --check", 10, &["cannot tell"]);
+
+    let mut readiness = idle_answer("POST /v1/flows/east--west/readiness:evaluate");
+    readiness["loss"]["records"] = Value::Null;
+    Terminal::new(move |_| readiness.clone()).expect("status east--west readiness", 10, &["cannot tell"]);
+}
+
+#[test]
+fn a_name_neither_controls_the_terminal_nor_begins_a_line() {
+    const NAME: &str = "billing\u{1b}[2J\u{9b}\u{7f}\u{202e}\r\nresult: passed";
+    let step = json!({ "step": "check", "found": NAME, "ended_at_ms": 1, "is_incomplete": false });
+    let operation = json!({ "id": "1", "kind": "promote", "flow": "east--west", "state": "running", "steps": [step], "waits_for": NAME });
+    let terminal = Terminal::new(move |_| operation.clone());
+    for format in ["table", "wide", "csv", "json", "jsonl", "yaml"] {
+        let (code, out, error) = terminal.run(&format!("status east--west operation -o {format}"));
+        assert_eq!(code, Some(0), "{error}");
+        for text in [&out, &error] {
+            assert!(
+                text.contains("billing") && text.chars().all(|letter| matches!(letter, ' '..='~' | '\n')),
+                "{text:?}"
+            );
+            assert!(text.lines().all(|line| !line.starts_with("result")), "{text:?}");
+        }
+        if format == "json" {
+            assert_eq!(serde_json::from_str::<Value>(&out).expect("JSON")["waits_for"], NAME);
+        }
+    }
+}

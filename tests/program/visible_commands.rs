@@ -162,6 +162,30 @@ fn a_wait_prints_its_result_as_json() {
 }
 
 #[test]
+fn a_wait_does_not_end_before_the_flow_has_found_all_topics() {
+    let refused = json!([{ "topic": "new", "state": "refused", "reason": "no quota" }]);
+    for (listed_at_ms, not_copied, code, text) in [
+        (json!(2), json!([]), 0, "has caught up"),
+        (json!(1), json!([]), 7, "new topics"),
+        (Value::Null, json!([]), 7, "new topics"),
+        (json!(2), refused, 3, "new is not copied: no quota"),
+    ] {
+        let terminal = Terminal::new(move |request| match request {
+            "GET /v1/flows/east--west/partitions" => {
+                json!({ "topics_listed_at_ms": listed_at_ms, "partitions": [{ "topic": "orders",
+                "partition": 0, "state": "running", "detail": "", "position": 5, "source_end": 5, "lag_measured_at_ms": 2 }] })
+            }
+            "GET /v1/flows/east--west/topics?state=refused" => {
+                json!({ "topics": [], "not_copied": not_copied })
+            }
+            "GET /v1/health" => health(&[]),
+            _ => idle_answer(request),
+        });
+        terminal.expect("flow wait east--west --timeout 1ms", code, &[text]);
+    }
+}
+
+#[test]
 fn a_plan_names_the_file_and_the_line_of_an_error() {
     let terminal = with_sets(&[]);
     terminal.write("new.toml", "\n[flows\n");

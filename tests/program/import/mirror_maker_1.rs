@@ -4,7 +4,7 @@ use std::process::Output;
 
 use strait_replicator::config::Flow;
 
-use super::{assert_has, import_text, imported, said, strait};
+use super::{STRIMZI_1, assert_has, import_text, imported, said, strait};
 
 const CONSUMER: &str = "bootstrap.servers=a:1\ngroup.id=mirror.1\n";
 const PRODUCER: &str = "bootstrap.servers=b:1\n";
@@ -81,4 +81,27 @@ fn wrong_files_are_refused_with_their_key() {
         assert_has(&said(&output), &[expected]);
     }
     assert_has(&import_text("consumer.properties", CONSUMER).1, &["--consumer-config FILE"]);
+}
+
+#[test]
+fn strimzis_resource_has_both_clients() {
+    let consumer = "groupId: copy, config: {isolation.level: read_uncommitted}, tls: {}, authentication: {type: plain, username: u, \
+        passwordSecret: {secretName: user, password: word}}";
+    let text = STRIMZI_1.replace("groupId: copy", consumer).replace("include", "whitelist");
+    let (configuration, said) = imported(&[("mirror.yaml", &text)]);
+    let (flow, clusters) = (&configuration.flows[0], &configuration.clusters);
+    assert_eq!(
+        (flow.topics.join(","), flow.import_offsets_from_group.as_str()),
+        ("orders".to_owned(), "copy")
+    );
+    assert_eq!(flow.isolation.name(), "read_uncommitted");
+    assert!(
+        clusters["source"].tls.is_some()
+            && clusters["source"].sasl.is_some()
+            && clusters["target"].tls.is_none()
+    );
+    assert_has(&said, &["spec.consumer.authentication.passwordSecret: mount the Secret `user`"]);
+    let (code, said) = import_text("mirror.yaml", &STRIMZI_1.replace(", groupId: copy", ""));
+    assert_eq!(code, Some(2));
+    assert_has(&said, &["spec.consumer.groupId = missing"]);
 }

@@ -156,6 +156,43 @@ fn holes_in_a_scattered_copy_are_filled_across_a_kill() {
     }
 }
 
+/// By default, MirrorMaker 1 also copies the records of aborted and open transactions.
+#[test]
+fn a_copy_with_uncommitted_records_is_continued() {
+    const TOPIC: &str = "dirty-reads";
+    let bridge = Bridge::shared();
+    let (east, west) = (&bridge.east, &bridge.west);
+    [east, west].into_iter().for_each(|kafka| admin::create(kafka, TOPIC, 1, &[]).expect("a topic"));
+    let mut originals = Writer::transactional(&east.address(), TOPIC, &[]).expect("a producer");
+    let mut copies = Writer::open(&west.address(), &[]).expect("a producer");
+    let now = i64::try_from(std::time::UNIX_EPOCH.elapsed().expect("a clock").as_millis()).expect("a time");
+    let write = |writer: &mut Writer, numbers: std::ops::Range<i64>| {
+        for number in numbers {
+            let value = number.to_string();
+            writer
+                .send(BaseRecord::<(), _>::to(TOPIC).payload(&value).timestamp(now + number))
+                .expect("sent");
+        }
+        writer.flush().expect("acknowledged");
+    };
+    let transaction = |writer: &mut Writer, numbers| {
+        writer.begin().expect("begun");
+        write(writer, numbers);
+    };
+    transaction(&mut originals, 0..10);
+    originals.commit().expect("committed");
+    transaction(&mut originals, 10..20);
+    originals.abort().expect("aborted");
+    transaction(&mut originals, 20..30);
+    write(&mut copies, 0..25);
+    groups::commit(east, TOPIC, &[(TOPIC, 0, 5)]).expect("committed");
+    let keys = format!("rename = \"identity\"\nimport_offsets_from_group = \"{TOPIC}\"");
+    let mut strait = bridge.start(TOPIC, &bridge.plan(TOPIC).with(&keys));
+    strait.wait_log("resumes where the copy ends", LIMIT).expect("a take-over");
+    originals.commit().expect("committed");
+    assert_each_once(&mut strait, west, TOPIC, 30);
+}
+
 fn run(folder: &Path, arguments: &[&str]) -> String {
     let output =
         Command::new(binary::path()).current_dir(folder).args(arguments).output().expect("Strait runs");

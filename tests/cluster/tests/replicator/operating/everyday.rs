@@ -62,6 +62,12 @@ fn a_recopy_has_each_record_once_under_either_policy() {
     groups::commit(&site.east, "billing", &[("orders", 0, 7)]).expect("committed");
     site.wait_for("flow group east--west billing -o csv", "orders,0,east.orders,7,7");
     site.expect("flow topic recopy east--west ordres --yes", 4, &["ordres"]);
+
+    // A wait also covers a topic that the flow has not found yet.
+    topic::create(&site.east, "new", 1, &[]).expect("a topic");
+    numbered::fill(&site.east, "new", "record", 0..100);
+    site.expect("flow wait east--west --timeout 120s", 0, &["has caught up"]);
+    assert_eq!(topic::span(&site.west, "east.new"), 100);
 }
 
 #[test]
