@@ -196,3 +196,24 @@ fn a_table_fits_80_letters() {
     let workers = strait(&["worker", "list", "--address", &address]).output().expect("ended");
     assert!(said(&workers).contains("`worker_group`"), "{}", said(&workers));
 }
+
+#[test]
+fn the_benchmarks_are_started_if_they_are_installed() {
+    // A link in the same file system has no `strait-bench` beside it.
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a folder");
+    let (strait, programs) = (folder.path().join("strait"), folder.path().join("programs"));
+    std::fs::hard_link(env!("CARGO_BIN_EXE_strait"), &strait).expect("a link");
+    std::fs::create_dir(&programs).expect("a folder");
+    let run = || {
+        let output = Command::new(&strait)
+            .args(["tools", "bench", "idle", "--help"])
+            .env("PATH", &programs)
+            .output()
+            .expect("it runs");
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    let (code, said) = run();
+    assert!(code == Some(1) && said.contains("cargo install --path replicator/bench"), "{said}");
+    std::os::unix::fs::symlink("/bin/echo", programs.join("strait-bench")).expect("a link");
+    assert_eq!(run(), (Some(0), "idle --help\n".to_owned()));
+}

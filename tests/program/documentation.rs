@@ -56,8 +56,6 @@ fn every_metric_is_in_code_and_documentation_and_what_is_drawn_is_there() {
 
 /// The top of the page explains the options under this heading.
 const SHARED: &str = "Shared options";
-/// These have a page of their own, so their subcommands are only listed.
-const BENCHMARKS: [&str; 2] = ["tools", "bench"];
 
 /// A line of a help that is not indented, with the commands, arguments or options below it.
 struct Section {
@@ -94,13 +92,13 @@ impl Page {
     /// Adds the help of a command and of those below it.
     fn add(&mut self, command: &[String]) {
         let mut asked = Command::new(env!("CARGO_BIN_EXE_strait"));
-        let asked = asked.args(command).arg("--help").env_clear().output().expect("help");
+        let asked = asked.arg("help").args(command).env_clear().output().expect("help");
         let help = String::from_utf8(asked.stdout).expect("text");
         let name = [&["strait".to_owned()], command].concat().join(" ");
         let (mut paragraphs, mut below) = (Vec::new(), Vec::new());
         for Section { heading, entries } in sections(&help) {
             let shown = match heading.as_str() {
-                "Commands:" if command != BENCHMARKS => {
+                "Commands:" => {
                     let names = entries.iter().filter_map(|entry| entry.split_whitespace().next());
                     below.extend(names.filter(|name| *name != "help").map(str::to_owned));
                     if command.is_empty() { entries } else { continue }

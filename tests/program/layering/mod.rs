@@ -13,7 +13,6 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "strait-broker",
             "strait-replicator",
-            "strait-bench",
             "strait-client",
             "strait-failover",
             "strait-gateway",
@@ -128,7 +127,7 @@ const RESERVED: &[(&str, &[&str])] = &[
     ("maud", &["strait-console"]),
     ("sled", &["strait-replicator-flow"]),
     ("libloading", &["strait-gssapi"]),
-    ("clap", &["strait", "strait-histories", "strait-scale"]),
+    ("clap", &["strait", "strait-bench", "strait-histories", "strait-scale"]),
     ("corosensei", &["strait-kernel"]),
     ("config", &["strait"]),
 ];

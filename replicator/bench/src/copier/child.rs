@@ -65,8 +65,10 @@ pub(super) fn start_floor(
     clusters: &Clusters<'_>,
 ) -> Result<Child, BenchError> {
     let [source, target] = clusters.addresses(job.far);
-    let mut command = Command::new(job.program);
-    command.args(["bench", "floor", "--source", &source]);
+    let program = std::env::current_exe()
+        .map_err(|source| BenchError::Spawn { program: "floor".to_owned(), source })?;
+    let mut command = Command::new(program);
+    command.args(["floor", "--source", &source]);
     command.args(["--target", &target, "--topic", job.topic]);
     command.args(["--remote-topic", &job.remote_topic(), "--partitions", &job.partitions.to_string()]);
     if let Some(topics) = job.topics {

@@ -12,6 +12,7 @@ fn bench(benchmark: &str, options: &str) -> Value {
     report_of(
         Command::new(binary::path())
             .args([
+                "tools",
                 "bench",
                 benchmark,
                 "--copiers",
@@ -91,7 +92,7 @@ fn live_traffic_is_measured_on_a_target_with_three_replicas() {
 #[test]
 fn a_gateway_is_measured_beside_haproxy_after_a_switch() {
     let folder = tempfile::tempdir().expect("a folder");
-    let arguments = "bench gateway --mebibytes 2 --requests 50 --rounds 2 --output json";
+    let arguments = "tools bench gateway --mebibytes 2 --requests 50 --rounds 2 --output json";
     let report =
         report_of(Command::new(binary::path()).args(arguments.split(' ')).env("TMPDIR", folder.path()));
     let runs = report["runs"].as_array().expect("runs");

@@ -30,7 +30,7 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let options = GatewayOptions {
-        program: std::env::current_exe().map_err(|error| Failure::Failed(error.into()))?,
+        program: crate::strait_program(),
         haproxy: arguments.haproxy.clone(),
         bytes: arguments.mebibytes << 20,
         requests: arguments.requests,

@@ -7,7 +7,7 @@ use strait_bench::{DataSet, ReplicateOptions, ReplicateReport, measure_replicate
 use super::comparison::tables;
 use super::options::{Codec, Copier, SetupArguments, WarmUpArguments};
 use super::{complete, mebibytes, print};
-use crate::{Failure, output};
+use crate::Failure;
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
@@ -77,7 +77,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         flow_settings: arguments.settings.join("\n"),
     };
     let report = complete(measure_replicate(&options))?;
-    output::tell(&source_line(&report));
+    eprintln!("{}", source_line(&report));
     print(&report, setup.output, |report| tables(&report.comparison))
 }
 

@@ -51,7 +51,7 @@ impl SetupArguments {
             copiers: copiers.iter().map(|copier| (*copier).into()).collect(),
             baseline: self.baseline.clone(),
             limit: self.timeout,
-            program: std::env::current_exe().map_err(|error| Failure::Failed(error.into()))?,
+            program: crate::strait_program(),
         })
     }
 

@@ -1,0 +1,14 @@
+//! The executable of the benchmarks. This test also makes Cargo build it for the tests with clusters.
+
+use std::process::Command;
+
+#[test]
+fn a_benchmark_outside_a_checkout_says_what_it_needs() {
+    // A shell drops Cargo's variable with this path, because its name has a hyphen, and tests/compile is a shell script.
+    let test = std::env::current_exe().expect("the path of this test");
+    let program = test.ancestors().nth(2).expect("the folder of the profile").join("strait-bench");
+    let folder = tempfile::tempdir().expect("a folder");
+    let output = Command::new(program).arg("idle").current_dir(&folder).output().expect("it runs");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(2) && said.contains("need a checkout"), "{said}");
+}
