@@ -25,7 +25,7 @@ def wait(what: Callable[[], str], is_done: Callable[[], object]) -> None:
 
 
 def strait(bootstrap: str, *words: str, lines: str = "") -> str:
-    command = [STRAIT, *words, "--bootstrap", bootstrap]
+    command = [STRAIT, "tools", *words, "--bootstrap", bootstrap]
     return subprocess.run(command, input=lines, text=True, check=True, capture_output=True, timeout=60).stdout
 
 

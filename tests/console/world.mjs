@@ -24,7 +24,7 @@ function start(processes, folder, listening, ...words) {
   processes.push(child);
   let log = '';
   return new Promise((resolve, reject) => {
-    const fail = (reason) => reject(new Error(`strait ${words.join(' ')}: ${reason}\n${log}`));
+    const fail = (reason) => reject(new Error(`strait tools ${words.join(' ')}: ${reason}\n${log}`));
     const timer = setTimeout(() => fail('it does not listen'), START_MS);
     child.once('exit', (code, signal) => {
       if (!child.killed) console.log(`strait ${words.join(' ')} has ended with ${code ?? signal}:\n${log}`);
@@ -43,7 +43,7 @@ function start(processes, folder, listening, ...words) {
 }
 
 export function strait(bootstrap, input, ...words) {
-  const ended = spawnSync(PROGRAM, [...words, '--bootstrap', bootstrap], { input, encoding: 'utf8', timeout: START_MS });
+  const ended = spawnSync(PROGRAM, ['tools', ...words, '--bootstrap', bootstrap], { input, encoding: 'utf8', timeout: START_MS });
   if (ended.status !== 0) throw new Error(`strait ${words.join(' ')}: ${ended.stderr}`);
   return ended.stdout;
 }

@@ -92,12 +92,12 @@ def ready(pod: Any, copy: str = "east.orders") -> Iterator[None]:
             name = f"{pod['metadata']['name']}-{alias}"
             stack.enter_context(running(name, STRAIT, "broker", "--data", name, "--listen", address))
         until("the source listens", lambda: accepts_connections(EAST))
-        run(STRAIT, "topic", "create", "orders", "--bootstrap", EAST)
-        run(STRAIT, "produce", "orders", "--bootstrap", EAST, stdin="first\n")
+        run(STRAIT, "tools", "topic", "create", "orders", "--bootstrap", EAST)
+        run(STRAIT, "tools", "produce", "orders", "--bootstrap", EAST, stdin="first\n")
         stack.enter_context(running_pod(pod))
         for probe in ["livenessProbe", "readinessProbe"]:
             until(f"the {probe} passes", partial(passes, pod["spec"]["containers"][0][probe]))
-        consume = partial(run, STRAIT, "consume", copy, "--bootstrap", WEST, "--from=beginning", "--to-end")
+        consume = partial(run, STRAIT, "tools", "consume", copy, "--bootstrap", WEST, "--from=beginning", "--to-end")
         assert until("the record is copied", consume) == "first"
         yield
 
@@ -197,7 +197,7 @@ def prometheus_scrapes_with_https_and_a_token() -> None:
         assert_scraped(name)
         address = f"https://{POD.replace('127.0.0.1', 'localhost')}"
         assert "east--west" in run(
-            STRAIT, "flow", "list", "--address", address, "--ca-file=ca.pem", "--token-file=token"
+            STRAIT, "status", "flows", "--address", address, "--ca-file=ca.pem", "--token-file=token"
         )
 
 
@@ -223,7 +223,7 @@ def arguments_and_hooks_arrive_unchanged() -> None:
     with ready(pod), hook_server() as calls:
         flow = ["east--west", "--yes"]
         assert_refused("--file-wins", lambda: in_pod(pod, "flow", "delete", *flow))
-        in_pod(pod, "flow", "promote", *flow, "--force", "--no-deny-writes", "--quiet=1s")
+        in_pod(pod, "move", *flow, "--to=west", "--force", "--no-deny-writes", "--quiet-for=1s")
     events = ["writes_closed", "writes_opened", "groups_moved"]
     assert calls == {(called, event) for called in [path, "/confidential"] for event in events}, calls
     assert set(Path("events").read_text().splitlines()) == {f"{event} {text}" for event in events}
@@ -303,7 +303,7 @@ def a_gateway_serves_clients() -> None:
         for probe in ["livenessProbe", "readinessProbe"]:
             until(f"the gateway's {probe} passes", partial(passes, pod["spec"]["containers"][0][probe], GATEWAY_HTTP))
         bootstrap = f"--bootstrap=127.0.0.1:{GATEWAY_PORT}"
-        assert run(STRAIT, "consume", "orders", bootstrap, "--from=beginning", "--to-end") == "first"
+        assert run(STRAIT, "tools", "consume", "orders", bootstrap, "--from=beginning", "--to-end") == "first"
 
 
 def wrong_values_are_refused() -> None:

@@ -116,7 +116,7 @@ def copy(ports: argparse.Namespace, name: str, target: str) -> None:
 
 def assert_refused(properties: str, expected: str) -> None:
     Path("wrong.properties").write_text(f"{properties}\ndefault.api.timeout.ms=3000\n")
-    command = [STRAIT, "--log-level", "error", "topic", "list", "--command-config", "wrong.properties"]
+    command = [STRAIT, "--log-level", "error", "tools", "topic", "list", "--command-config", "wrong.properties"]
     environment = {**os.environ, "AWS_SECRET_ACCESS_KEY": "wrong-canary"}
     done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=LIMIT_SECONDS)
     message = "\n".join(line for line in done.stderr.splitlines() if "not used by Strait" not in line)

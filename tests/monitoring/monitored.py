@@ -130,10 +130,10 @@ class Monitored:
         return ended
 
     def topic(self, *arguments):
-        self.strait("topic", *arguments, "--bootstrap", EAST, check=True)
+        self.strait("tools", "topic", *arguments, "--bootstrap", EAST, check=True)
 
     def produce(self, topic, value, address=EAST):
-        self.strait("produce", topic, "--bootstrap", address, input=value.encode())
+        self.strait("tools", "produce", topic, "--bootstrap", address, input=value.encode())
 
     def promtool(self, *arguments, **options):
         return subprocess.run([f"{programs()}/promtool", *arguments], capture_output=True, **options)

@@ -282,7 +282,7 @@ fn https_takes_tokens_and_client_certificates() {
     let (address, folder) = (daemon.address(), daemon.folder.path());
     let list = |arguments: &[(&str, PathBuf)]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
-        command.args(["flow", "list", "--address", &format!("https://{address}")]).stdin(Stdio::null());
+        command.args(["status", "flows", "--address", &format!("https://{address}")]).stdin(Stdio::null());
         command.env_remove("STRAIT_TOKEN_FILE").env_remove("STRAIT_CA_FILE");
         let output = command.envs(arguments.iter().cloned()).output().expect("it ends");
         let said = [output.stdout, output.stderr].concat();
@@ -369,7 +369,7 @@ fn a_hostile_or_broken_file_neither_ends_the_daemon_nor_shows_a_secret() {
     let (address, folder) = (daemon.address(), daemon.folder.path());
     let config = |arguments: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
-        command.arg("config").args(arguments).current_dir(folder).stdin(Stdio::null());
+        command.args(arguments).current_dir(folder).stdin(Stdio::null());
         command.env("STRAIT_ADDRESS", format!("http://{address}")).env("STRAIT_TOKEN_FILE", "token");
         let output = command.output().expect("it ends");
         (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
@@ -386,7 +386,7 @@ fn a_hostile_or_broken_file_neither_ends_the_daemon_nor_shows_a_secret() {
         |name: &str| format!("{good}dead_letter_topic = '${{dir:{}:{name}}}'\n", folder.display());
 
     fs::write(folder.join("sent.toml"), refers_to("token")).expect("written");
-    assert_refused(&["plan", "sent.toml"], "a reference that the daemon's own file has too");
+    assert_refused(&["config", "plan", "sent.toml"], "a reference that the daemon's own file has too");
 
     for (text, expected) in [
         (refers_to("tokens"), "the secret of `http.tokens_file`"),
@@ -395,11 +395,11 @@ fn a_hostile_or_broken_file_neither_ends_the_daemon_nor_shows_a_secret() {
         (format!("{good}#{}", "-".repeat(4 << 20)), "larger than the limit of 4 MiB"),
     ] {
         fs::write(folder.join("strait.toml"), text).expect("written");
-        assert_refused(&["reload"], expected);
+        assert_refused(&["config", "reload"], expected);
     }
     fs::write(folder.join("deep.yaml"), "- ".repeat(100_000) + "x").expect("written");
-    for action in ["validate", "import", "plan"] {
-        assert_refused(&[action, "deep.yaml"], "the limit of 64 levels");
+    for [command, action] in [["check", "--offline"], ["config", "import"], ["config", "plan"]] {
+        assert_refused(&[command, action, "deep.yaml"], "the limit of 64 levels");
     }
     assert_eq!(ask(&address, "GET /livez", "localhost", None).0, 200);
     assert!(!daemon.log().contains("canary"), "{}", daemon.log());

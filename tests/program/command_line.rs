@@ -9,6 +9,8 @@ use crate::support::server::{Asked, serve};
 
 const FAILED: Option<i32> = Some(1);
 const WRONG_INPUT: Option<i32> = Some(2);
+const NOT_FOUND: Option<i32> = Some(4);
+const UNREACHABLE: Option<i32> = Some(6);
 /// As a shell shows it for `yes | head`.
 const READER_GONE: Option<i32> = Some(141);
 
@@ -60,13 +62,13 @@ fn a_reader_that_goes_away_ends_a_command_quietly() {
     std::fs::write(&file, include_str!("../../docs/strait.toml")).expect("written");
     let file = file.to_str().expect("UTF-8");
     for arguments in [
-        &["config", "template"][..],
+        &["config", "explain", "--template"][..],
         &["config", "explain"],
         &["config", "explain", "limits"],
-        &["config", "validate", file],
-        &["flow", "list", "--address", &address],
-        &["flow", "lag", "east--west", "--output", "json", "--address", &address],
-        &["flow", "describe", "east--west", "--output", "csv", "--address", &address],
+        &["check", "--offline", file],
+        &["status", "flows", "--address", &address],
+        &["status", "east--west", "lag", "--output", "json", "--address", &address],
+        &["status", "east--west", "partitions", "--output", "csv", "--address", &address],
     ] {
         let (reader, writer) = std::io::pipe().expect("a pipe");
         drop(reader);
@@ -79,8 +81,12 @@ fn a_reader_that_goes_away_ends_a_command_quietly() {
 fn health_is_an_exit_code() {
     let (address, _questions) = replicator();
     for (arguments, code, expected) in [
-        (&["health", "--address", &address][..], Some(0), "ok\n"),
-        (&["health", "--ready", "--address", &address], FAILED, "/readyz: east--west: the source is away"),
+        (&["tools", "health", "--address", &address][..], Some(0), "ok\n"),
+        (
+            &["tools", "health", "--ready", "--address", &address],
+            FAILED,
+            "/readyz: east--west: the source is away",
+        ),
     ] {
         let output = strait(arguments).output().expect("ended");
         assert_eq!(output.status.code(), code, "{arguments:?}");
@@ -92,10 +98,13 @@ fn health_is_an_exit_code() {
 fn a_name_is_asked_for_as_it_is() {
     let (address, questions) = replicator();
     for (arguments, path) in [
-        (&["flow", "group", "east->west", "billing#eu"][..], "/v1/flows/east--west/groups/billing%23eu"),
-        (&["flow", "group", "east--west", "a/b c"], "/v1/flows/east--west/groups/a%2Fb%20c"),
-        (&["flow", "losses", "east -> west"], "/v1/flows/east--west/ledger"),
-        (&["flow", "ledger", "a#b"], "/v1/flows/a%23b/ledger"),
+        (
+            &["status", "east->west", "groups", "--group", "billing#eu"][..],
+            "/v1/flows/east--west/groups/billing%23eu",
+        ),
+        (&["status", "east--west", "groups", "--group", "a/b c"], "/v1/flows/east--west/groups/a%2Fb%20c"),
+        (&["status", "east -> west", "losses"], "/v1/flows/east--west/ledger"),
+        (&["status", "a#b", "losses"], "/v1/flows/a%23b/ledger"),
     ] {
         let output = strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
         assert!(output.status.success(), "{}", said(&output));
@@ -107,10 +116,13 @@ fn a_name_is_asked_for_as_it_is() {
         }
     }
     for (arguments, path) in [
-        (&["group", "sync", "east--west", "a/b"][..], "/v1/flows/east--west/groups/a%2Fb/sync"),
-        (&["group", "sync", "east->west"], "/v1/flows/east--west/groups:sync"),
-        (&["worker", "drain", "host 1:80", "--yes"], "/v1/workers/host%201:80/drain"),
-        (&["offsets", "translate", "east->west", "--all-groups"], "/v1/flows/east--west/offsets:translate"),
+        (&["tools", "group", "sync", "east--west", "a/b"][..], "/v1/flows/east--west/groups/a%2Fb/sync"),
+        (&["tools", "group", "sync", "east->west"], "/v1/flows/east--west/groups:sync"),
+        (&["tools", "worker", "drain", "host 1:80", "--yes"], "/v1/workers/host%201:80/drain"),
+        (
+            &["tools", "offsets", "translate", "east->west", "--all-groups"],
+            "/v1/flows/east--west/offsets:translate",
+        ),
     ] {
         let output = strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
         assert!(output.status.success(), "{}", said(&output));
@@ -127,27 +139,27 @@ fn who_does_not_answer_is_told_with_what_to_do() {
     let hanging = hangs.local_addr().expect("an address").to_string();
     for address in [closed, hanging] {
         let begun = Instant::now();
-        let output = strait(&["flow", "list", "--address", &address]).output().expect("ended");
+        let output = strait(&["status", "flows", "--address", &address]).output().expect("ended");
         let said = said(&output);
-        assert_eq!(output.status.code(), FAILED, "{said}");
+        assert_eq!(output.status.code(), UNREACHABLE, "{said}");
         for part in [address.as_str(), "does not answer", "`strait replicate`", "--address", "STRAIT_ADDRESS"]
         {
             assert!(said.contains(part), "`{part}` is missing in: {said}");
         }
         assert!(begun.elapsed() < Duration::from_secs(30), "{:?}", begun.elapsed());
     }
-    let output = strait(&["flow", "list", "--address", "no address"]).output().expect("ended");
+    let output = strait(&["status", "flows", "--address", "no address"]).output().expect("ended");
     assert_eq!(output.status.code(), WRONG_INPUT, "{}", said(&output));
     let (address, _questions) = replicator();
-    let output = strait(&["flow", "describe", "nowhere", "--address", &address]).output().expect("ended");
-    assert_eq!(output.status.code(), FAILED);
+    let output = strait(&["status", "nowhere", "partitions", "--address", &address]).output().expect("ended");
+    assert_eq!(output.status.code(), NOT_FOUND);
     assert!(said(&output).contains("no flow `nowhere`; there are east--west"), "{}", said(&output));
 }
 
 #[test]
 fn this_machine_is_not_asked_through_a_proxy() {
     let (address, _questions) = replicator();
-    let mut command = strait(&["flow", "list", "--address", &address]);
+    let mut command = strait(&["status", "flows", "--address", &address]);
     command.env("HTTP_PROXY", "http://127.0.0.1:1").env("http_proxy", "http://127.0.0.1:1");
     command.env("ALL_PROXY", "http://127.0.0.1:1").env_remove("NO_PROXY").env_remove("no_proxy");
     let output = command.output().expect("ended");
@@ -162,7 +174,7 @@ fn a_change_that_is_redirected_does_not_count_as_made() {
         (format!("301 Moved Permanently\r\nLocation: http://{elsewhere}{path}"), String::new())
     });
     let run = |arguments: &[&str]| strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
-    let listed = run(&["flow", "list"]);
+    let listed = run(&["status", "flows"]);
     assert!(listed.status.success(), "{}", said(&listed));
     let paused = run(&["flow", "pause", "east--west"]);
     assert!(!paused.status.success() && said(&paused).contains("301"), "{}", said(&paused));
@@ -176,24 +188,24 @@ fn a_table_fits_80_letters() {
         assert!(output.status.success(), "{}", said(&output));
         String::from_utf8(output.stdout).expect("text")
     };
-    let table = printed(&["flow", "list"]);
+    let table = printed(&["status", "flows"]);
     assert!(table.lines().all(|line| line.chars().count() <= 80), "{table}");
     assert!(table.contains("east--west  running"), "{table}");
-    let wide = printed(&["flow", "list", "-o", "wide"]);
+    let wide = printed(&["status", "flows", "-o", "wide"]);
     assert_eq!(wide.lines().count(), 2, "{wide}");
     assert!(wide.contains("RECORDS_PER_SECOND") && wide.contains("fit into the line"), "{wide}");
-    let json = printed(&["flow", "list", "-o", "json"]);
+    let json = printed(&["status", "flows", "-o", "json"]);
     assert!(json.contains("\"records_per_second\": 0.0"), "{json}");
-    let line = printed(&["flow", "describe", "east--west", "-o", "jsonl"]);
+    let line = printed(&["status", "east--west", "partitions", "-o", "jsonl"]);
     assert!(
         line.starts_with('{') && line.contains("\"topic\":\"orders\"") && line.lines().count() == 1,
         "{line}"
     );
-    let csv = printed(&["flow", "lag", "east--west", "-o", "csv"]);
+    let csv = printed(&["status", "east--west", "lag", "-o", "csv"]);
     assert_eq!(csv.lines().next(), Some("topic,partition,position,source_end,lag_records,lag_seconds"));
-    let none = printed(&["flow", "describe", "east--west", "--state", "paused", "-o", "jsonl"]);
+    let none = printed(&["status", "east--west", "partitions", "--state", "paused", "-o", "jsonl"]);
     assert_eq!(none, "");
-    let workers = strait(&["worker", "list", "--address", &address]).output().expect("ended");
+    let workers = strait(&["tools", "worker", "list", "--address", &address]).output().expect("ended");
     assert!(said(&workers).contains("`worker_group`"), "{}", said(&workers));
 }
 

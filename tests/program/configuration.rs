@@ -23,7 +23,7 @@ fn validate_as(name: &str, text: &str, variables: &[(&str, &str)]) -> (Option<i3
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join(name);
     std::fs::write(&file, text).expect("written");
-    let output = strait(&["config", "validate", file.to_str().expect("UTF-8")], variables);
+    let output = strait(&["check", "--offline", file.to_str().expect("UTF-8")], variables);
     (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
@@ -270,14 +270,14 @@ fn a_file_with_another_ending_is_named() {
 
 #[test]
 fn a_file_that_is_not_there_is_named() {
-    for arguments in [["replicate", "--config", "nowhere.toml"], ["config", "validate", "nowhere.toml"]] {
+    for arguments in [["replicate", "--config", "nowhere.toml"], ["check", "--offline", "nowhere.toml"]] {
         let output = strait(&arguments, &[]);
         assert_eq!(output.status.code(), Some(2));
         assert!(String::from_utf8_lossy(&output.stderr).contains("nowhere.toml: can't be read"));
     }
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().to_str().expect("UTF-8");
-    assert_eq!(strait(&["config", "validate", path], &[]).status.code(), Some(2));
+    assert_eq!(strait(&["check", "--offline", path], &[]).status.code(), Some(2));
 }
 
 #[test]

@@ -102,7 +102,7 @@ fn replicator() -> (String, Receiver<Asked>) {
 
 /// `delete` first reads the flow, in order to warn if it has failed over.
 fn expect_look_at_flow(arguments: &[&str], asked: &Receiver<Asked>) {
-    if arguments[0] == "delete" {
+    if arguments[1] == "delete" {
         assert_eq!(asked.recv().expect("a request")[0], "GET /v1/flows/east--west");
     }
 }
@@ -113,33 +113,33 @@ fn each_command_asks_for_its_route() {
     let none = Path::new("/nonexistent");
     for (arguments, line, body) in [
         (
-            &["pause", "east->west", "--reason", "a b"][..],
+            &["flow", "pause", "east->west", "--reason", "a b"][..],
             "POST /v1/flows/east--west/pause?reason=a%20b",
             "{}",
         ),
         (
-            &["update", "east--west", "rate_limit_bytes=1048576", "--unset", "topics", "--dry-run"],
+            &["flow", "update", "east--west", "rate_limit_bytes=1048576", "--unset", "topics", "--dry-run"],
             "PATCH /v1/flows/east--west?dry_run=true",
             r#"{"rate_limit_bytes":1048576,"topics":null}"#,
         ),
         (
-            &["limit", "east--west", "1MiB", "--hours", "08:00-18:00=none"],
+            &["flow", "update", "east--west", "--limit", "1MiB", "--hours", "08:00-18:00=none"],
             "POST /v1/flows/east--west/limit",
             r#"{"rate_limit_bytes":1048576,"rate_limit_hours":{"08:00-18:00":0}}"#,
         ),
         (
-            &["topic", "pause", "east--west", "orders", "--partition", "0", "--partition", "3"],
+            &["flow", "pause", "east--west", "--topic", "orders", "--partition", "0", "--partition", "3"],
             "POST /v1/flows/east--west/topics/orders/pause",
             r#"{"partitions":[0,3]}"#,
         ),
         (
-            &["topic", "reset", "east--west", "orders", "--to-datetime", "2026-12-24T08:00:00Z", "--yes"],
+            &["repair", "reset", "east--west", "orders", "--to-datetime", "2026-12-24T08:00:00Z", "--yes"],
             "POST /v1/flows/east--west/topics/orders/reset",
             r#"{"to":"2026-12-24T08:00:00.000Z"}"#,
         ),
         (
             &[
-                "topic",
+                "repair",
                 "skip",
                 "east--west",
                 "orders",
@@ -154,10 +154,10 @@ fn each_command_asks_for_its_route() {
             "POST /v1/flows/east--west/topics/orders/skip?reason=x",
             r#"{"first_offset":17,"last_offset":17,"partition":3}"#,
         ),
-        (&["delete", "east--west", "--yes"], "DELETE /v1/flows/east--west", ""),
-        (&["limit", "east--west"], "GET /v1/flows/east--west/config", ""),
+        (&["flow", "delete", "east--west", "--yes"], "DELETE /v1/flows/east--west", ""),
+        (&["status", "east--west", "settings"], "GET /v1/flows/east--west/config", ""),
     ] {
-        let output = strait(none, &address, &[&["flow"], arguments].concat());
+        let output = strait(none, &address, arguments);
         assert!(output.status.success(), "{arguments:?}: {}", said(&output));
         expect_look_at_flow(arguments, &asked);
         let [found, _, sent] = asked.recv().expect("a request");
@@ -170,11 +170,11 @@ fn each_command_asks_for_its_route() {
 fn what_loses_something_is_shown_and_needs_yes() {
     let (address, asked) = replicator();
     for (arguments, shown) in [
-        (&["delete", "east--west"][..], "deleted"),
-        (&["topic", "reset", "east--west", "orders", "--to-earliest"], "COPIED_AGAIN"),
+        (&["flow", "delete", "east--west"][..], "deleted"),
+        (&["repair", "reset", "east--west", "orders", "--to-earliest"], "COPIED_AGAIN"),
         (
             &[
-                "topic",
+                "repair",
                 "skip",
                 "east--west",
                 "orders",
@@ -188,7 +188,7 @@ fn what_loses_something_is_shown_and_needs_yes() {
             "SKIPPED",
         ),
     ] {
-        let output = strait(Path::new("/nonexistent"), &address, &[&["flow"], arguments].concat());
+        let output = strait(Path::new("/nonexistent"), &address, arguments);
         let said = said(&output);
         assert_eq!(output.status.code(), Some(2), "{said}");
         assert!(output.stdout.is_empty() && said.contains(shown) && said.contains("--yes"), "{said}");
@@ -220,13 +220,13 @@ fn exit_codes_tell_what_failed() {
         (&["config", "plan", file], 2, "flows[0].topcs = unknown key: expected topics"),
         (&["config", "reload"], 0, "topic added"),
         (
-            &["flow", "topic", "skip", "east--west", "orders", "--partition", "3", "--reason", "x", "--yes"],
+            &["repair", "skip", "east--west", "orders", "--partition", "3", "--reason", "x", "--yes"],
             3,
             "orders:3 is running, not refused",
         ),
-        (&["events"], 6, "flow {\"state\":\"paused\"}\n"),
-        (&["flow", "describe", "nowhere"], 1, "there are east--west"),
-        (&["flow", "list", "--address", "127.0.0.1:1"], 1, "does not answer"),
+        (&["tools", "events"], 6, "flow {\"state\":\"paused\"}\n"),
+        (&["status", "nowhere", "partitions"], 4, "there are east--west"),
+        (&["status", "flows", "--address", "127.0.0.1:1"], 6, "does not answer"),
     ] {
         let output = strait(Path::new("/nonexistent"), &address, arguments);
         let said = said(&output);
@@ -250,14 +250,14 @@ fn outputs_have_the_same_rows() {
     );
     let csv = printed(&["audit", "-o", "csv"]);
     assert!(csv.starts_with("at_ms,caller,") && csv.contains(",'=1+1"), "{csv}");
-    let yaml = printed(&["flow", "config", "east--west", "--changed", "-o", "yaml"]);
+    let yaml = printed(&["status", "east--west", "settings", "--changed", "-o", "yaml"]);
     assert!(
         yaml.contains("key: topics") && yaml.contains("etag: ") && !yaml.contains("rate_limit"),
         "{yaml}"
     );
     assert!(printed(&["config", "show", "cache"]).contains("/x"));
-    assert!(printed(&["completions", "bash"]).contains("complete -F _strait"));
-    assert!(printed(&["man"]).contains(".TH strait"));
+    assert!(printed(&["tools", "completions", "bash"]).contains("complete -F _strait"));
+    assert!(printed(&["tools", "man"]).contains(".TH strait"));
 }
 
 #[test]
@@ -273,18 +273,18 @@ fn contexts_are_kept_as_people_save_them() {
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {}", said(&output));
         said(&output)
     };
-    run(0, &["context", "add", "lab", "--address", &address, "--token-file", token, "--use"]);
-    run(5, &["context", "add", "lab", "--address", &address]);
-    let refused = run(2, &["context", "add", "b", "--address", &address, "--token-file", "hunter2"]);
+    run(0, &["tools", "context", "add", "lab", "--address", &address, "--token-file", token, "--use"]);
+    run(5, &["tools", "context", "add", "lab", "--address", &address]);
+    let refused = run(2, &["tools", "context", "add", "b", "--address", &address, "--token-file", "hunter2"]);
     assert!(!refused.contains("hunter2"), "{refused}");
-    run(2, &["context", "add", "b", "--address", "http://ann:hunter2@127.0.0.1:1"]);
+    run(2, &["tools", "context", "add", "b", "--address", "http://ann:hunter2@127.0.0.1:1"]);
 
     let file = settings.join("strait/contexts.toml");
     let mode = fs::metadata(&file).expect("the file").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let text = fs::read_to_string(&file).expect("text");
     assert!(!text.contains("hunter2"), "{text}");
-    run(0, &["flow", "list"]);
+    run(0, &["status", "flows"]);
     asked.recv().expect("the current context is asked");
 
     // As Windows' editor saves it, with a comment.
@@ -292,16 +292,16 @@ fn contexts_are_kept_as_people_save_them() {
         format!("# Ours\n{text}\n[contexts.'old one']\naddress = '127.0.0.1:1'\n").replace('\n', "\r\n");
     let edited = edited.encode_utf16().flat_map(u16::to_le_bytes);
     fs::write(&file, [0xff, 0xfe].into_iter().chain(edited).collect::<Vec<u8>>()).expect("written");
-    run(0, &["flow", "list", "--context", "lab"]);
+    run(0, &["status", "flows", "--context", "lab"]);
     run(6, &["flow", "pause", "a--b", "--context", "old one"]);
     assert!(run(4, &["flow", "pause", "a--b", "--context", "lap"]).contains("did you mean `lab`?"));
-    run(2, &["flow", "list", "--context", "lab", "--address", &address]);
-    run(0, &["context", "remove", "old one"]);
-    run(0, &["context", "use", "--none"]);
+    run(2, &["status", "flows", "--context", "lab", "--address", &address]);
+    run(0, &["tools", "context", "remove", "old one"]);
+    run(0, &["tools", "context", "use", "--none"]);
     let text = fs::read_to_string(&file).expect("text");
     assert!(
         text.contains("# Ours") && !text.contains("old one") && text.contains("current = \"\""),
         "{text}"
     );
-    assert!(run(0, &["context", "list"]).contains("lab"));
+    assert!(run(0, &["tools", "context", "list"]).contains("lab"));
 }

@@ -132,7 +132,7 @@ fn variables(folder: &str) -> BTreeSet<String> {
 fn packages_use_keys_and_options_that_exist() {
     let validate = |variables: &BTreeSet<String>| {
         let mut command = Command::new(STRAIT);
-        command.args(["config", "validate", "deploy/compose/strait.toml"]);
+        command.args(["check", "--offline", "deploy/compose/strait.toml"]);
         command.envs(variables.iter().map(|name| (name, "x"))).output().expect("it runs")
     };
     assert!(validate(&BTreeSet::new()).status.success());

@@ -145,7 +145,7 @@ fn the_page_of_commands_is_what_they_print() {
     let mut commands = Page::default();
     commands.add(&[]);
     let page = "# Commands\n\nThis page has what `--help` prints, but explains each argument and option only for the first command that has it.\n\
-        The options under [strait](#strait) apply to many commands. The [names of earlier versions](operate.md#earlier-command-names) still work.\n"
+        The options under [strait](#strait) apply to many commands.\n"
         .to_owned()
         + &commands.text;
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/cli.md");

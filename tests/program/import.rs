@@ -196,7 +196,7 @@ fn what_is_written_is_accepted() {
     let output = output.to_str().expect("UTF-8");
     let import = ["config", "import", "tests/mm2/two-way.properties", "--output", output];
     assert_eq!(strait(&import).status.code(), Some(0));
-    assert_eq!(strait(&["config", "validate", output]).status.code(), Some(0));
+    assert_eq!(strait(&["check", "--offline", output]).status.code(), Some(0));
     let again = strait(&import);
     assert_eq!(again.status.code(), Some(2), "a file that is there is not written over");
 }
@@ -620,7 +620,7 @@ fn files_are_read_in_the_encodings_that_windows_writes() {
     for bytes in encodings(&ours) {
         let file = folder.path().join("strait.TOML");
         std::fs::write(&file, bytes).expect("written");
-        let output = strait(&["config", "validate", file.to_str().expect("UTF-8")]);
+        let output = strait(&["check", "--offline", file.to_str().expect("UTF-8")]);
         assert_eq!(output.status.code(), Some(0), "{}", said(&output));
     }
     let output = import_files(&[("c.json", b"{\n\"name\": \"caf\xe9\"}")]);

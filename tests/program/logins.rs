@@ -61,6 +61,7 @@ impl Broker {
         command.args([
             "--log-level",
             "trace",
+            "tools",
             "topic",
             "create",
             "orders",

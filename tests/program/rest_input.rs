@@ -190,15 +190,15 @@ fn a_name_that_matches_nothing_is_an_error() {
     let daemon = Daemon::start();
     let before = daemon.state();
     for (line, code, expected) in [
-        ("flow topic pause east--west ordres", 2, "ordres"),
-        ("flow topic resume east--west ordres", 2, "ordres"),
-        ("flow topic pause east--west orders --partition 99", 2, "partitions = 99: expected 0 to"),
-        ("flow describe east--west --state bad", 2, "running, throttled"),
-        ("flow describe east--west --topic ordres", 4, "`ordres`"),
-        ("flow lag east--west --topic orders --topic ordres", 4, "`ordres`"),
+        ("flow pause east--west --topic ordres", 2, "ordres"),
+        ("flow resume east--west --topic ordres", 2, "ordres"),
+        ("flow pause east--west --topic orders --partition 99", 2, "partitions = 99: expected 0 to"),
+        ("status east--west partitions --state bad", 2, "running, throttled"),
+        ("status east--west partitions --topic ordres", 4, "`ordres`"),
+        ("status east--west lag --topic orders --topic ordres", 4, "`ordres`"),
         ("config show limtis", 4, "`limtis`"),
-        ("flow topics east--west --state bad", 2, "copied, excluded"),
-        ("flow topic remove east--west ordres", 2, "ordres"),
+        ("status east--west topics --state bad", 2, "copied, excluded"),
+        ("flow update east--west --remove-topic ordres", 2, "ordres"),
         ("flow wait east--wets", 4, "east--wets"),
     ] {
         let (found, said) = daemon.command(line);
@@ -229,9 +229,9 @@ fn a_name_that_matches_nothing_is_an_error() {
 
     // A name that exists is accepted, also where nothing is in that state.
     for line in [
-        "flow describe east--west --state refused",
-        "flow topic pause east--west orders --partition 0",
-        "flow topic resume east--west orders --partition 0",
+        "status east--west partitions --state refused",
+        "flow pause east--west --topic orders --partition 0",
+        "flow resume east--west --topic orders --partition 0",
     ] {
         let (code, said) = daemon.command(line);
         assert_eq!(code, Some(0), "{line}: {said}");

@@ -1,4 +1,4 @@
-//! The commands that the help lists do what the released names do, and find their flow themselves.
+//! Commands find their flow themselves, and ask for the right route.
 
 use std::cell::Cell;
 
@@ -32,40 +32,36 @@ fn the_help_is_short() {
 }
 
 #[test]
-fn a_visible_command_does_what_its_released_name_does() {
+fn a_command_finds_the_only_flow_and_its_route() {
     let terminal = with_sets(&[topic_set("west")]);
-    let effect = |line: &str| {
-        let out = terminal.expect(&line.replace("FLOW", "east--west"), 0, &[]);
-        (out, terminal.requests().pop().expect("a request"))
-    };
-    for (visible, released) in [
-        ("status flows", "flow list"),
-        ("status partitions --behind", "flow describe FLOW --behind"),
-        ("status east->west topics --state orphaned", "flow topics FLOW --state orphaned"),
-        ("status groups --group billing", "flow group FLOW billing"),
-        ("status readiness --now", "flow readiness FLOW --now"),
-        ("status active --topic orders", "flow active FLOW --topic orders"),
-        ("status settings", "flow config FLOW"),
-        ("status topic-configs", "flow configs FLOW"),
-        ("flow update rename_template=a--b paused=true", "flow update FLOW rename_template=a--b paused=true"),
-        ("flow update --add-topic orders", "flow topic add FLOW orders"),
-        ("flow update --remove-topic orders", "flow topic remove FLOW orders"),
-        ("flow update --limit 1MiB --topic orders", "flow limit FLOW 1MiB --topic orders"),
-        ("flow pause --topic orders --partition 1", "flow topic pause FLOW orders --partition 1"),
-        ("flow resume --topic orders", "flow topic resume FLOW orders"),
-        ("repair reset orders --to-latest --yes", "flow topic reset FLOW --yes orders --to-latest"),
-        ("repair prune a b --yes", "flow topic prune FLOW a b --yes"),
-        ("failover drill", "flow run-drill FLOW rehearse"),
-        ("failover drill isolate", "flow run-drill FLOW isolate"),
-        ("failover now --yes --quiet-for 1s", "flow failover FLOW --yes --quiet 1s"),
-        ("failover reverse --yes", "flow reverse FLOW --yes"),
-        ("failover approve", "flow approve FLOW"),
-        ("failover abort", "flow abort FLOW"),
-        ("failover report 12-promote", "flow report FLOW 12-promote"),
-        ("failover report --drill", "flow drill FLOW"),
-        ("tools worker list", "worker list"),
+    for (line, method, route) in [
+        ("status lag --behind", "GET", "/partitions?behind=true"),
+        ("status east->west topics --state orphaned", "GET", "/topics?state=orphaned"),
+        ("status groups --group billing", "GET", "/groups/billing"),
+        ("status readiness --now", "POST", "/readiness:evaluate"),
+        ("status active --topic orders", "GET", "/active?topic=orders"),
+        ("status settings", "GET", "/config"),
+        ("status topic-configs", "GET", "/configs"),
+        ("flow update rename_template=a--b paused=true", "PATCH", ""),
+        ("flow update --add-topic orders", "POST", "/topics/orders/add"),
+        ("flow update --remove-topic orders", "POST", "/topics/orders/remove"),
+        ("flow update --limit 1MiB --topic orders", "POST", "/topics/orders/limit"),
+        ("flow pause --topic orders --partition 1", "POST", "/topics/orders/pause"),
+        ("flow resume --topic orders", "POST", "/topics/orders/resume"),
+        ("repair reset orders --to-latest --yes", "POST", "/topics/orders/reset"),
+        ("repair prune a b --yes", "POST", "/topics/b/prune"),
+        ("failover drill", "POST", "/drills"),
+        ("failover drill isolate", "POST", "/drills"),
+        ("failover now --yes --quiet-for 1s", "POST", "/failover"),
+        ("failover reverse --yes", "POST", "/reverse"),
+        ("failover approve", "POST", "/operation/approve"),
+        ("failover abort", "POST", "/operation/abort"),
+        ("failover report 12-promote", "GET", "/reports/12-promote?format=markdown"),
+        ("failover report --drill", "GET", "/drills/latest?format=markdown"),
     ] {
-        assert_eq!(effect(visible), effect(released), "{visible}");
+        terminal.expect(line, 0, &[]);
+        let [request, ..] = terminal.requests().pop().expect("a request");
+        assert_eq!(request, format!("{method} /v1/flows/east--west{route}"), "{line}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! `strait bootstrap` as a process: the address that clients have, and the cluster that it sends them to.
+//! `strait tools bootstrap` as a process: the address that clients have, and the cluster that it sends them to.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use crate::{binary, ports};
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// A running `strait bootstrap`. Dropping it kills it.
+/// A running `strait tools bootstrap`. Dropping it kills it.
 #[derive(Debug)]
 pub struct Bootstrap {
     folder: PathBuf,
@@ -34,7 +34,7 @@ impl Bootstrap {
         let port = ports::free();
         let log = File::create(folder.join("bootstrap.log"))?;
         let mut command = Command::new(binary::path());
-        command.arg("bootstrap").arg(format!("--listen=127.0.0.1:{port}")).args(arguments);
+        command.args(["tools", "bootstrap"]).arg(format!("--listen=127.0.0.1:{port}")).args(arguments);
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).env("STRAIT_LOG_LEVEL", "debug");
         let child = command.spawn().with_context(|| binary::path().display().to_string())?;
         let server = Self { folder: folder.to_owned(), port, child };
@@ -68,7 +68,7 @@ impl Bootstrap {
     }
 
     fn wait_for(&self, text: &str, after: usize) -> Result<()> {
-        wait::until(&format!("strait bootstrap says `{text}`"), LIMIT, || {
+        wait::until(&format!("strait tools bootstrap says `{text}`"), LIMIT, || {
             let log = self.log();
             Ok(match log.get(after..).is_some_and(|log| log.contains(text)) {
                 true => Attempt::Done(()),

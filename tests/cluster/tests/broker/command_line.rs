@@ -1,4 +1,4 @@
-//! `strait topic`, `produce`, `consume` and `group` on Apache Kafka and on our broker.
+//! `strait tools topic`, `produce`, `consume` and `group` on Apache Kafka and on our broker.
 
 use std::io::{ErrorKind, Write};
 use std::process::{Child, Command, Output, Stdio};
@@ -21,10 +21,10 @@ fn finish(mut child: Child, input: &str) -> Output {
     child.wait_with_output().expect("ended")
 }
 
-/// Runs `strait` on a cluster with lines on its standard input.
+/// Runs `strait tools` on a cluster with lines on its standard input.
 fn strait(kafka: &Kafka, arguments: &str, input: &str) -> Output {
     let mut command = Command::new(binary::path());
-    command.args(arguments.split_whitespace()).env("STRAIT_BOOTSTRAP", kafka.address());
+    command.arg("tools").args(arguments.split_whitespace()).env("STRAIT_BOOTSTRAP", kafka.address());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     finish(command.spawn().expect("started"), input)
 }
@@ -164,7 +164,7 @@ fn a_clients_properties_say_who_we_are() {
     let run = |arguments: &str, input: &str| {
         let all = format!("{arguments} --command-config {}", file.display());
         let mut command = Command::new(binary::path());
-        command.args(all.split_whitespace()).env_remove("STRAIT_BOOTSTRAP");
+        command.arg("tools").args(all.split_whitespace()).env_remove("STRAIT_BOOTSTRAP");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let output = finish(command.spawn().expect("started"), input);
         assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
@@ -175,7 +175,7 @@ fn a_clients_properties_say_who_we_are() {
     assert_eq!(run("consume orders --from beginning --to-end", ""), "one\ntwo\n");
     assert_eq!(run("consume orders --group g --from beginning --max-messages 2", ""), "one\ntwo\n");
     // Without a name nothing is allowed, and the broker's reason is told.
-    let open = ["produce", "orders", "--bootstrap", &kafka.open_address()];
+    let open = ["tools", "produce", "orders", "--bootstrap", &kafka.open_address()];
     let child = Command::new(binary::path())
         .args(open)
         .stdin(Stdio::piped())
@@ -188,10 +188,10 @@ fn a_clients_properties_say_who_we_are() {
     assert!(told.contains("TOPIC_AUTHORIZATION_FAILED"), "{told}");
 }
 
-/// Runs `strait` with arguments that may hold blanks.
+/// Runs `strait tools` with arguments that may hold blanks.
 fn run(arguments: &[&str], kafka: &Kafka) -> Output {
     let mut command = Command::new(binary::path());
-    command.args(arguments).env("STRAIT_BOOTSTRAP", kafka.address()).stdin(Stdio::null());
+    command.arg("tools").args(arguments).env("STRAIT_BOOTSTRAP", kafka.address()).stdin(Stdio::null());
     command.output().expect("ended")
 }
 

@@ -57,7 +57,7 @@ fn java(broker: &Broker, address: &str) {
 fn ours(address: &str) {
     let strait = |arguments: &str, input: &str| {
         let mut command = Command::new(binary::path());
-        command.args(arguments.split_whitespace()).env("STRAIT_BOOTSTRAP", address);
+        command.arg("tools").args(arguments.split_whitespace()).env("STRAIT_BOOTSTRAP", address);
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("strait is started");
         child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("written");

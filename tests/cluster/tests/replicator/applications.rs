@@ -102,7 +102,7 @@ fn groups_are_synced_whatever_their_id_and_excluded_sink_connectors_are_listed()
         wait_group(&mut strait, id, "synced");
         assert_eq!(at_target(id), Some(60), "{id:?}");
         let shown = Command::new(binary::path())
-            .args(["flow", "group", FLOW, id, "--address", &strait.address()])
+            .args(["status", FLOW, "groups", "--group", id, "--address", &strait.address()])
             .output();
         assert!(shown.as_ref().expect("it ran").status.success(), "{id:?}: {shown:?}");
     }

@@ -266,7 +266,7 @@ fn each_missing_permission_is_named_and_its_fix_repairs_it() {
         );
     };
     run("flow wait east--west --timeout 120s");
-    run("flow promote east--west --yes --force --quiet 500ms");
+    run("move east--west --to west --yes --force --quiet-for 500ms");
     assert_eq!(numbered::values(&west, "orders").expect("records"), numbered::expected("record", 0..10));
     strait.wait_state("west--east", "running", HANG).expect("the reverse flow");
     topic::wait_for_partitions(&east, "west.heartbeats", 1)

@@ -175,7 +175,7 @@ fn wait_shown(strait: &mut Strait, expected: &[(&str, &str, &str)]) {
 /// What a command of `strait flow` ends with.
 fn exit_code(strait: &Strait, arguments: &[&str]) -> Option<i32> {
     let mut command = Command::new(binary::path());
-    command.arg("flow").args(arguments).args(["--address", &strait.address()]);
+    command.args(arguments).args(["--address", &strait.address()]);
     let output = command.output().expect("started");
     println!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     output.status.code()
@@ -187,7 +187,7 @@ fn each_check_finds_its_fault() {
     let password_file = clusters.world.folder().join("password");
     let mut strait = Strait::start(clusters.world.folder(), &clusters.plan(&password_file)).expect("strait");
     wait_well(&mut strait);
-    assert_eq!(exit_code(&strait, &["readiness", FLOW]), Some(0));
+    assert_eq!(exit_code(&strait, &["status", FLOW, "readiness"]), Some(0));
     stay_quiet(&clusters, &strait);
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -212,8 +212,8 @@ fn each_check_finds_its_fault() {
             ],
         );
         // A drill does not pass while others fail.
-        assert_eq!(exit_code(&strait, &["rehearse", FLOW]), Some(3));
-        assert_eq!(exit_code(&strait, &["readiness", FLOW, "--now"]), Some(3));
+        assert_eq!(exit_code(&strait, &["failover", "drill", FLOW]), Some(3));
+        assert_eq!(exit_code(&strait, &["status", FLOW, "readiness", "--now"]), Some(3));
         wait_shown(&mut strait, &[(FLOW, "drill", "failure")]);
         stop.store(true, Ordering::Relaxed);
         member.join().expect("no panic");

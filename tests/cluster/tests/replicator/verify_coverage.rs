@@ -18,9 +18,9 @@ const SOON: Duration = Duration::from_secs(60);
 const TOPICS: [&str; 6] = ["sound", "emptied", "shortened", "doubled", "paused", "keyed"];
 
 /// Runs `strait flow`, and returns its exit code and its messages.
-fn flow_command(strait: &Strait, arguments: &str) -> (Option<i32>, String) {
+fn run(strait: &Strait, arguments: &str) -> (Option<i32>, String) {
     let mut command = Command::new(binary::path());
-    command.arg("flow").args(arguments.split_whitespace()).env("STRAIT_ADDRESS", strait.address());
+    command.args(arguments.split_whitespace()).env("STRAIT_ADDRESS", strait.address());
     let output = command.output().expect("it ran");
     (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
@@ -28,7 +28,7 @@ fn flow_command(strait: &Strait, arguments: &str) -> (Option<i32>, String) {
 /// Verifies until the outcome is the expected one, because the flow stores its positions only at an interval.
 fn wait_verified(strait: &mut Strait, options: &str, code: i32, words: &str) {
     let look = |strait: &Strait| {
-        let (ended, said) = flow_command(strait, &format!("verify {FLOW} --wait {options}"));
+        let (ended, said) = run(strait, &format!("flow verify {FLOW} --wait {options}"));
         let is_expected = ended == Some(code) && said.contains(words);
         Ok(if is_expected { Attempt::Done(()) } else { Attempt::NotYet(format!("{ended:?}: {said}")) })
     };
@@ -77,8 +77,8 @@ fn what_was_not_compared_does_not_pass() {
 
     admin::delete_records(&west, "emptied", 0, 100).expect("deleted");
     admin::delete_records(&west, "shortened", 0, 40).expect("deleted");
-    assert_eq!(flow_command(&strait, &format!("topic reset {FLOW} doubled --to-earliest --yes")).0, Some(0));
-    assert_eq!(flow_command(&strait, &format!("topic pause {FLOW} paused")).0, Some(0));
+    assert_eq!(run(&strait, &format!("repair reset {FLOW} doubled --to-earliest --yes")).0, Some(0));
+    assert_eq!(run(&strait, &format!("flow pause {FLOW} --topic paused")).0, Some(0));
     strait.wait_partition(FLOW, ("paused", 0), "paused", SOON).expect("paused");
     fill(&east, "paused", "late", 0..10);
     wait_verified(&mut strait, "--topic sound --topic sonud", 4, "--topic sonud matches no topic");

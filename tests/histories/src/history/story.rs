@@ -147,9 +147,11 @@ impl Display for Move {
                 let accepts_loss = if operation == Operation::Failover { " --accept-loss" } else { "" };
                 write!(f, "$ strait move {} --to {}{accepts_loss}", self.flow, self.destination())?;
             }
-            (false, operation) => write!(f, "$ strait flow {operation} {}", self.flow)?,
-            (true, Operation::Promote) => write!(f, "$ strait flow run-drill {} switchover", self.flow)?,
-            (true, operation) => write!(f, "$ strait flow run-drill {} {operation}", self.flow)?,
+            (false, Operation::Failover) => write!(f, "$ strait failover now {}", self.flow)?,
+            (false, Operation::Reverse) => write!(f, "$ strait failover reverse {}", self.flow)?,
+            (false, operation) => write!(f, "POST /v1/flows/{}/{operation}", self.flow)?,
+            (true, Operation::Promote) => write!(f, "$ strait failover drill {} switchover", self.flow)?,
+            (true, operation) => write!(f, "$ strait failover drill {} {operation}", self.flow)?,
         }
         if let Some(topic) = self.only {
             write!(f, " --topics '.*{topic}.*'")?;
@@ -170,11 +172,11 @@ impl Display for Command {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
             Self::Move(one) => one.fmt(f),
-            Self::Abort(flow) => write!(f, "$ strait flow abort {flow}"),
-            Self::Approve(flow) => write!(f, "$ strait flow approve {flow}"),
-            Self::Rehearse { flow, isolates: false } => write!(f, "$ strait flow rehearse {flow}"),
+            Self::Abort(flow) => write!(f, "$ strait failover abort {flow}"),
+            Self::Approve(flow) => write!(f, "$ strait failover approve {flow}"),
+            Self::Rehearse { flow, isolates: false } => write!(f, "$ strait failover drill {flow}"),
             Self::Rehearse { flow, isolates: true } => {
-                write!(f, "$ strait flow run-drill {flow} isolate --for 20s")
+                write!(f, "$ strait failover drill {flow} isolate --for 20s")
             }
             Self::Pause { flow, seconds: None } => write!(f, "$ strait flow pause {flow}"),
             Self::Pause { flow, seconds: Some(seconds) } => {
@@ -183,22 +185,30 @@ impl Display for Command {
             Self::Resume(flow) => write!(f, "$ strait flow resume {flow}"),
             Self::Restart(flow) => write!(f, "$ strait flow restart {flow}"),
             Self::Limit { flow, bytes_per_second } => {
-                write!(f, "$ strait flow limit {flow} {bytes_per_second}")
+                write!(f, "$ strait flow update {flow} --limit {bytes_per_second}")
             }
             Self::Delete(flow) => write!(f, "$ strait flow delete {flow}"),
             Self::Create(flow) => write!(f, "$ strait flow create {flow}"),
             Self::Topic { flow, topic, command } => match command {
                 TopicCommand::ResetToEarliest => {
-                    write!(f, "$ strait flow topic reset {flow} {topic} --to-earliest")
+                    write!(f, "$ strait repair reset {flow} {topic} --to-earliest")
                 }
                 TopicCommand::ResetToLatest => {
-                    write!(f, "$ strait flow topic reset {flow} {topic} --to-latest")
+                    write!(f, "$ strait repair reset {flow} {topic} --to-latest")
                 }
                 TopicCommand::Skip => {
-                    write!(f, "$ strait flow topic skip {flow} {topic} --partition 0 --reason test")
+                    write!(f, "$ strait repair skip {flow} {topic} --partition 0 --reason test")
                 }
-                TopicCommand::Limit => write!(f, "$ strait flow topic limit {flow} {topic} 50000"),
-                other => write!(f, "$ strait flow topic {other} {flow} {topic}"),
+                TopicCommand::Limit => write!(f, "$ strait flow update {flow} --topic {topic} --limit 50000"),
+                TopicCommand::Pause | TopicCommand::Resume => {
+                    write!(f, "$ strait flow {command} {flow} --topic {topic}")
+                }
+                TopicCommand::Add | TopicCommand::Remove => {
+                    write!(f, "$ strait flow update {flow} --{command}-topic {topic}")
+                }
+                TopicCommand::Recopy | TopicCommand::Prune => {
+                    write!(f, "$ strait repair {command} {flow} {topic}")
+                }
             },
             Self::Edit { flow, edit, in_file } => {
                 let (key, value) = edit.key_and_value();
@@ -210,13 +220,15 @@ impl Display for Command {
                     false => write!(f, "$ strait flow update {flow} '{key}={value}'"),
                 }
             }
-            Self::SyncGroups { flow, only: None } => write!(f, "$ strait group sync {flow}"),
-            Self::SyncGroups { flow, only: Some(group) } => write!(f, "$ strait group sync {flow} {group}"),
-            Self::SetLogLevel => write!(f, "$ strait log-level debug"),
+            Self::SyncGroups { flow, only: None } => write!(f, "$ strait tools group sync {flow}"),
+            Self::SyncGroups { flow, only: Some(group) } => {
+                write!(f, "$ strait tools group sync {flow} {group}")
+            }
+            Self::SetLogLevel => write!(f, "$ strait tools log-level debug"),
             Self::Verify(flow) => write!(f, "$ strait flow verify {flow}"),
             Self::ResetOverrides(flow) => write!(f, "$ strait config reset {flow}"),
             Self::Drain { daemon, undo } => {
-                write!(f, "$ strait worker drain daemon-{daemon}{}", if *undo { " --undo" } else { "" })
+                write!(f, "$ strait tools worker drain daemon-{daemon}{}", if *undo { " --undo" } else { "" })
             }
             Self::FollowStatus => write!(f, "$ strait status   # and the next steps that it names"),
             Self::FollowPlan => write!(f, "$ strait config plan   # and the commands that it advises"),

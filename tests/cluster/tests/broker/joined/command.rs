@@ -60,9 +60,9 @@ impl Commands {
         Ok(serde_json::from_str(&self.expect(&format!("{line} -o json"), 0, "")?)?)
     }
 
-    /// One value of `strait metadata show`.
+    /// One value of `strait tools metadata show`.
     pub(crate) fn summary(&self, options: &str, name: &str) -> Result<Value> {
-        let rows = self.rows(&format!("metadata show {options}"))?;
+        let rows = self.rows(&format!("tools metadata show {options}"))?;
         Ok(rows.iter().find(|row| row["name"] == name).context("no such row")?["value"].clone())
     }
 }

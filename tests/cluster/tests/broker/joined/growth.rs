@@ -39,17 +39,17 @@ fn a_single_node_grows_into_a_cluster() -> Result<()> {
     let (before, cluster_id) = (ids(&single)?, single.cluster_id()?);
 
     let options = format!("--data {} --node-id {STRAIT}", single.folder()?.join("data").display());
-    commands.expect(&format!("cluster export {options} --to exported"), 5, "in use")?;
+    commands.expect(&format!("tools cluster export {options} --to exported"), 5, "in use")?;
     single.stop()?;
-    commands.expect(&format!("broker {options} --join {address}"), 1, "strait cluster export")?;
-    commands.expect(&format!("cluster export {options} --to exported"), 0, &cluster_id)?;
+    commands.expect(&format!("broker {options} --join {address}"), 1, "strait tools cluster export")?;
+    commands.expect(&format!("tools cluster export {options} --to exported"), 0, &cluster_id)?;
     commands.expect(&format!("broker {options} --listen {address}"), 1, "--join")?;
     let mut cluster = MixedCluster::format(cluster_id, Layout { controllers: 3, ..Layout::default() })?;
     for (id, controller) in (FIRST_CONTROLLER_ID..).zip(&cluster.controllers) {
         let data = controller.folder()?.join("data");
         fs::remove_dir_all(&data)?;
         commands.expect(
-            &format!("metadata restore --from exported --to {} --node-id {id}", data.display()),
+            &format!("tools metadata restore --from exported --to {} --node-id {id}", data.display()),
             0,
             "",
         )?;

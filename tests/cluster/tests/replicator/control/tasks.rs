@@ -91,20 +91,20 @@ fn write(operator: &Operator, bridge: &Bridge, name: &str, sizes: &[usize]) {
 
 fn change_a_topic(operator: &Operator, bridge: &Bridge) {
     let pause = (
-        "flow topic pause east--west moving --reason by-%",
+        "flow pause east--west --topic moving --reason by-%",
         "POST flows/east--west/topics/moving/pause?reason=by-%",
     );
     operator.change(pause, MOVING, state("paused"));
-    let resume = ("flow topic resume east--west moving", "POST flows/east--west/topics/moving/resume");
+    let resume = ("flow resume east--west --topic moving", "POST flows/east--west/topics/moving/resume");
     operator.change(resume, MOVING, all_run);
     let moving = Gaps::watch(&bridge.west, "east.moving");
     let limit = (
-        "flow limit east--west 1 --topic moving",
+        "flow update east--west --limit 1 --topic moving",
         r#"POST flows/east--west/topics/moving/limit {"rate_limit_bytes":1}"#,
     );
     operator.change(limit, MOVING, |_| moving.current() > STALLED);
     let lift = (
-        "flow limit east--west none --topic moving",
+        "flow update east--west --limit none --topic moving",
         r#"POST flows/east--west/topics/moving/limit {"rate_limit_bytes":0}"#,
     );
     operator.change(lift, MOVING, |_| moving.current() < STALLED);
@@ -129,7 +129,7 @@ fn repair_a_topic(operator: &Operator, bridge: &Bridge) {
     );
     operator.change(add, SMALL, refused(1));
     let skip = (
-        "flow topic skip east--west small-% --partition 0 --reason large --yes",
+        "repair skip east--west small-% --partition 0 --reason large --yes",
         r#"POST flows/east--west/topics/small-%/skip?reason=large {"partition":0}"#,
     );
     operator.change(skip, SMALL, refused(3));
@@ -139,14 +139,14 @@ fn repair_a_topic(operator: &Operator, bridge: &Bridge) {
     );
     operator.change(policy, SMALL, has(json!({ "position": 5, "state": "running" })));
     let reset = (
-        "flow topic reset east--west small-% --to-offset 4 --yes",
+        "repair reset east--west small-% --to-offset 4 --yes",
         r#"POST flows/east--west/topics/small-%/reset {"to":4}"#,
     );
     operator.change(reset, SMALL, |_| topic::span(&bridge.west, &remote) == 4);
-    operator.read(("flow losses east--west", "GET flows/east--west/ledger"), has(json!({ "topic": name })));
+    operator.read(("status east--west losses", "GET flows/east--west/ledger"), has(json!({ "topic": name })));
     admin::delete(&bridge.east, &name).expect("deleted");
     let orphan = json!({ "topic": name, "remote_topic": remote, "state": "orphaned" });
-    operator.read(("flow topics east--west", "GET flows/east--west/topics"), has(orphan));
+    operator.read(("status east--west topics", "GET flows/east--west/topics"), has(orphan));
 }
 
 fn change_a_flow(operator: &Operator) {
@@ -158,8 +158,14 @@ fn change_a_flow(operator: &Operator) {
     let changes: [(Call, &str); 5] = [
         (("flow pause east--north", "POST flows/east--north/pause"), "paused"),
         (("flow resume east--north", "POST flows/east--north/resume"), "running"),
-        (("flow limit east--north 1", r#"PATCH flows/east--north {"rate_limit_bytes":1}"#), "throttled"),
-        (("flow limit east--north none", r#"PATCH flows/east--north {"rate_limit_bytes":0}"#), "running"),
+        (
+            ("flow update east--north --limit 1", r#"PATCH flows/east--north {"rate_limit_bytes":1}"#),
+            "throttled",
+        ),
+        (
+            ("flow update east--north --limit none", r#"PATCH flows/east--north {"rate_limit_bytes":0}"#),
+            "running",
+        ),
         (("flow restart east--north", "POST flows/east--north/restart"), "running"),
     ];
     for (call, expected) in changes {
@@ -170,14 +176,14 @@ fn change_a_flow(operator: &Operator) {
 fn inspect(operator: &Operator, bridge: &Bridge) {
     operator.read(("audit", "GET audit"), has(json!({ "reason": operator.named("by-%"), "status": 200 })));
     let has_lag = |answer: &Value| answer["partitions"][0]["lag_seconds"].is_number();
-    operator.read(("flow lag east--west", "GET flows/east--west/partitions"), has_lag);
+    operator.read(("status east--west lag", "GET flows/east--west/partitions"), has_lag);
     operator.read(("config reload", "POST config:reload"), has(json!({ "changes": [] })));
     let group = operator.named("ahead-%");
     groups::commit(&bridge.west, &group, &[("east.steady", 0, 9)]).expect("committed");
     groups::commit(&bridge.east, &group, &[("steady", 0, 1)]).expect("committed");
     let is_ahead = has(json!({ "id": group, "state": "ahead_at_target" }));
-    operator.read(("group sync east--west", "POST flows/east--west/groups:sync"), &is_ahead);
-    operator.read(("flow groups east--west", "GET flows/east--west/groups"), &is_ahead);
+    operator.read(("tools group sync east--west", "POST flows/east--west/groups:sync"), &is_ahead);
+    operator.read(("status east--west groups", "GET flows/east--west/groups"), &is_ahead);
 }
 
 /// Of the second flow, with a topic whose producers have stopped.
@@ -187,14 +193,14 @@ fn fail_over(operator: &Operator, bridge: &Bridge) {
     let select =
         ("flow update east--north topics=quiet-%", r#"PATCH flows/east--north {"topics":["quiet-%"]}"#);
     operator.change(select, "flows/east--north/partitions?topic=quiet-%", has(json!({ "position": 1 })));
-    let readiness = ("flow readiness east--north --now", "POST flows/east--north/readiness:evaluate");
+    let readiness = ("status east--north readiness --now", "POST flows/east--north/readiness:evaluate");
     operator.read(readiness, has(json!({ "is_ready": true })));
     let verify = ("flow verify east--north", "POST flows/east--north/verify");
     operator.change(verify, "flows/east--north/verifications", state("done"));
-    let rehearse = ("flow rehearse east--north", "POST flows/east--north/rehearse");
+    let rehearse = ("failover drill east--north", "POST flows/east--north/rehearse");
     operator.change(rehearse, "flows/east--north/drills/latest", |drill| drill["ended_at_ms"].is_number());
-    for kind in ["promote", "failback"] {
-        let call = (format!("flow {kind} east--north --yes"), format!("POST flows/east--north/{kind}"));
+    for (kind, to) in [("promote", "north"), ("failback", "east")] {
+        let call = (format!("move east--north --to {to} --yes"), format!("POST flows/east--north/{kind}"));
         let is_done = has(json!({ "kind": kind, "state": "done" }));
         operator.change((&call.0, &call.1), "flows/east--north/operation", is_done);
     }

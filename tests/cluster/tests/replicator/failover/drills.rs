@@ -44,7 +44,7 @@ impl Sites {
     /// Runs a drill, expects an exit code, and gives the newest report.
     fn drill(&self, arguments: &str, code: i32) -> Value {
         let mut command = Command::new(binary::path());
-        command.args(["flow", "run-drill", FLOW, "--yes", "--reason", "test"]).args(arguments.split(' '));
+        command.args(["failover", "drill", FLOW, "--yes", "--reason", "test"]).args(arguments.split(' '));
         let output = command.env("STRAIT_ADDRESS", self.strait.address()).output().expect("it ran");
         println!("{}", String::from_utf8_lossy(&output.stdout));
         assert_eq!(output.status.code(), Some(code), "{}", String::from_utf8_lossy(&output.stderr));
@@ -126,7 +126,7 @@ fn drills_move_clients_that_follow_the_bootstrap_address() {
     let server = Bootstrap::start_with(sites.world.folder(), &arguments).expect("started");
     let mut applications = applications(Kind::Java, &server.address());
     wait_at(&applications, &sites.east);
-    let aborted = sites.drill("switchover --quiet 30s --step-timeout 200ms", 3).to_string();
+    let aborted = sites.drill("switchover --quiet-for 30s --step-timeout 200ms", 3).to_string();
     assert!(aborted.contains("not redirected while consumer groups have active members"), "{aborted}");
     for (mode, side, moved) in
         [("switchover", &sites.west, [true, false]), ("failback", &sites.east, [false, true])]
@@ -165,7 +165,7 @@ fn an_interrupted_drill_leaves_nothing_behind() {
 
     // The source does not become quiet: the harness is not sent away.
     let stream = Stream::start(load(&sites.east, ORDERS, 1), 20).expect("a producer");
-    let aborted = sites.drill("switchover --quiet 30s --step-timeout 200ms", 3).to_string();
+    let aborted = sites.drill("switchover --quiet-for 30s --step-timeout 200ms", 3).to_string();
     assert!(aborted.contains("now tells the clients") && aborted.contains("are still writing"), "{aborted}");
     assert_eq!(sites.moved([ORDERS, "east.orders"]), [false, false]);
     stream.finish().expect("produced");

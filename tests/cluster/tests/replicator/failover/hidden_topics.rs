@@ -191,7 +191,7 @@ fn a_failover_does_not_know_what_it_loses_of_a_revoked_topic() -> Result<()> {
     setup.wait_unknown_loss()?;
     numbered::fill(&setup.east.kafka, "orders", "record", 10..30);
     setup.strait.operate(FLOW, "failover", &json!({}))?;
-    let (_, text) = setup.run("flow report east--west")?;
+    let (_, text) = setup.run("failover report east--west")?;
     let loss = text.lines().find(|line| line.contains("Records that never reached the target"));
     ensure!(loss.is_some_and(|line| line.contains("not known") && !line.contains('0')), text);
 
@@ -206,9 +206,9 @@ fn a_failover_does_not_know_what_it_loses_of_a_revoked_topic() -> Result<()> {
 #[test]
 fn the_configs_of_canary_topics_may_stay_hidden() -> Result<()> {
     let setup = Setup::start()?;
-    let (code, said) = setup.run("flow rehearse east--west")?;
+    let (code, said) = setup.run("failover drill east--west")?;
     ensure!(code == Some(0), said);
-    let (_, readiness) = setup.run("flow readiness east--west -o json")?;
+    let (_, readiness) = setup.run("status east--west readiness -o json")?;
     ensure!(readiness.contains("remote_topics") && !readiness.contains("__strait_canary"), readiness);
     ensure!(!setup.strait.log().contains("failed to read the configs of some topics"), setup.strait.log());
     Ok(())

@@ -122,7 +122,7 @@ fn row(connector: &str, last_copied: i64, said: &str) -> Value {
 
 fn dry_run(file: &Path) -> Value {
     let mut command = Command::new(binary::path());
-    command.args(["migrate", "mm2"]).arg(file).args(["--dry-run", "--output", "json"]);
+    command.args(["tools", "migrate"]).arg(file).args(["--dry-run", "--output", "json"]);
     let output = command.env("STRAIT_FLOWS__0__TAKE_OVER", POSITIONS).output().expect("strait");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).expect("JSON")

@@ -146,7 +146,7 @@ fn records_come_from_the_own_rack_and_arrive_once() {
     });
     assert!(share >= 0.95);
     let share = copy.measure("strait consume", |copy| {
-        let arguments = format!("consume orders --from beginning --max-messages 2000 --set client.rack=rack-{NEAR} --bootstrap {}", copy.east.far_address());
+        let arguments = format!("tools consume orders --from beginning --max-messages 2000 --set client.rack=rack-{NEAR} --bootstrap {}", copy.east.far_address());
         let output = Command::new(binary::path()).args(arguments.split(' ')).output().expect("it ran");
         assert!(output.stdout.len() > 2_000 * VALUE_BYTES, "{}", String::from_utf8_lossy(&output.stderr));
     });

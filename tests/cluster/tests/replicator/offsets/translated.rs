@@ -142,10 +142,10 @@ impl Both {
         assert_eq!(translate(strait, &["--group=half"]), [row(&rows, "half")]);
         // A dry run commits nothing, the real one what it said.
         let places = [(REMOTE, 0)];
-        let dry = run(strait, &["group", "sync", FLOW, "--dry-run", "--output=json"]);
+        let dry = run(strait, &["tools", "group", "sync", FLOW, "--dry-run", "--output=json"]);
         assert_eq!(row(dry["partitions"].as_array().expect("rows"), "half")["sync"], "commit");
         assert!(groups::committed(&bridge.west, "half", &places).expect("asked").is_empty());
-        let done = run(strait, &["group", "sync", FLOW, "half", "--output=json"]);
+        let done = run(strait, &["tools", "group", "sync", FLOW, "half", "--output=json"]);
         assert_eq!(
             (&done["groups"][0]["state"], &done["partitions"][0]["sync"]),
             (&"synced".into(), &"synced".into())
@@ -164,7 +164,7 @@ impl Both {
         let expected = BTreeMap::from([("first", self.target[0].0), ("half", target)]);
         strait
             .wait("checkpoints", LIMIT, |strait| {
-                let rows = run(strait, &["flow", "checkpoints", FLOW, "--output=json"]);
+                let rows = run(strait, &["status", FLOW, "checkpoints", "--output=json"]);
                 let rows = rows["checkpoints"].as_array().cloned().unwrap_or_default();
                 let found: BTreeMap<&str, i64> = rows
                     .iter()
@@ -188,7 +188,7 @@ impl Both {
             )
         });
         many::commit(&bridge.east, &commits.collect()).expect("committed");
-        let done = run(strait, &["group", "sync", FLOW, "--output=json"]);
+        let done = run(strait, &["tools", "group", "sync", FLOW, "--output=json"]);
         let shown = done["groups"].as_array().expect("groups");
         for name in &names {
             let group = shown.iter().find(|group| group["id"] == **name).expect("the group");
@@ -205,7 +205,7 @@ impl Both {
     fn outputs(&self, strait: &Strait) {
         let (source, target) = (self.source[0].0, self.target[0].0);
         let position = format!("--position={TOPIC}:0:{source}");
-        let arguments = ["offsets", "translate", FLOW, &position];
+        let arguments = ["tools", "offsets", "translate", FLOW, &position];
         let header = "group,topic,partition,remote_topic,source_offset,target_offset,translation";
         let expected = format!("{header}\n,{TOPIC},0,{REMOTE},{source},{target},exact\n");
         assert_eq!(printed(strait, &[&arguments[..], &["--output=csv"]].concat()), expected);
@@ -221,7 +221,7 @@ impl Both {
 
 fn heartbeats(strait: &mut Strait) {
     let look = |strait: &Strait| {
-        let rows = run(strait, &["flow", "heartbeats", FLOW, "--output=json"]);
+        let rows = run(strait, &["status", FLOW, "heartbeats", "--output=json"]);
         let row = &rows["heartbeats"][0];
         let is_ours = row["topic"] == "heartbeats" && row["source"] == "east" && row["target"] == "west";
         Ok(if is_ours { Attempt::Done(()) } else { Attempt::NotYet(rows.to_string()) })
@@ -235,7 +235,8 @@ fn texts(owned: &[String]) -> Vec<&str> {
 
 /// Rows of `strait tools offsets translate`.
 pub(crate) fn translate(strait: &Strait, arguments: &[&str]) -> Vec<Value> {
-    let answer = run(strait, &[&["offsets", "translate", FLOW, "--output=json"], arguments].concat());
+    let answer =
+        run(strait, &[&["tools", "offsets", "translate", FLOW, "--output=json"], arguments].concat());
     answer["offsets"].as_array().expect("rows").clone()
 }
 

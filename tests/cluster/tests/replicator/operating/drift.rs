@@ -12,12 +12,13 @@ use super::{Site, until};
 fn drift_is_shown_exported_and_reset() {
     let mut site = Site::running("rate_limit_bytes = 9000000");
     // A change back to the file's value leaves nothing behind.
-    for line in ["flow pause east--west", "flow resume east--west", "flow limit east--west 9000000"] {
+    for line in ["flow pause east--west", "flow resume east--west", "flow update east--west --limit 9000000"]
+    {
         site.expect(line, 0, &[]);
     }
-    site.expect("config drift --check", 0, &["no overrides"]);
+    site.expect("config show --overrides --check", 0, &["no overrides"]);
 
-    site.expect("flow limit east--west 5000000 --reason=slow", 0, &[]);
+    site.expect("flow update east--west --limit 5000000 --reason=slow", 0, &[]);
     site.expect("flow create west--east topics=x.*", 0, &[]);
     let hidden = "the file has rate_limit_bytes = 9000000, but anonymous set it to 5000000";
     site.expect(
@@ -26,7 +27,7 @@ fn drift_is_shown_exported_and_reset() {
         &[hidden, "strait flow update east--west --unset rate_limit_bytes"],
     );
     site.expect(
-        "config drift --check -o csv",
+        "config show --overrides --check -o csv",
         8,
         &["east--west,hides,rate_limit_bytes,9000000,5000000", "west--east,creates,topics"],
     );
@@ -42,13 +43,13 @@ fn drift_is_shown_exported_and_reset() {
         Ok(())
     });
 
-    site.wait_for("config drift -o csv", "west--east,creates");
+    site.wait_for("config show --overrides -o csv", "west--east,creates");
     site.expect("config export", 0, &["rate_limit_bytes = 5000000", "source = \"west\""]);
     let exported = site.expect("config export strait.toml", 0, &["# The main flow."]);
     fs::write(site.path("strait.toml"), exported).expect("written");
     site.expect("config reload", 0, &["nothing changes"]);
     site.expect("config reset --yes", 0, &["unchanged"]);
-    site.expect("config drift --check", 0, &["no overrides"]);
+    site.expect("config show --overrides --check", 0, &["no overrides"]);
 
     site.expect("flow delete west--east --yes", 0, &[]);
     site.expect("config plan --check", 8, &["west--east: the file has this flow, but anonymous deleted it"]);
@@ -61,10 +62,10 @@ fn drift_is_shown_exported_and_reset() {
 #[test]
 fn the_file_can_win_and_a_failover_still_works() {
     let mut site = Site::running("rename = \"identity\"\ntopics = [\"orders\"]");
-    site.expect("flow limit east--west 5000000", 0, &[]);
+    site.expect("flow update east--west --limit 5000000", 0, &[]);
     site.start(&["--file-wins"]);
-    site.wait_for("config drift -o csv", "east--west,ignored,rate_limit_bytes");
-    site.expect("flow config east--west -o csv", 0, &["rate_limit_bytes,0,default"]);
+    site.wait_for("config show --overrides -o csv", "east--west,ignored,rate_limit_bytes");
+    site.expect("status east--west settings -o csv", 0, &["rate_limit_bytes,0,default"]);
     for line in [
         "flow pause east--west",
         "flow update east--west on_refused=skip",
@@ -74,16 +75,16 @@ fn the_file_can_win_and_a_failover_still_works() {
         site.expect(line, 5, &["--file-wins"]);
     }
     site.expect("config reset --yes", 0, &[]);
-    site.expect("config drift --check", 0, &["no overrides"]);
+    site.expect("config show --overrides --check", 0, &["no overrides"]);
 
     site.wait_for_records("orders", 10);
-    site.expect("flow promote east--west --yes --force --no-deny-writes --quiet 200ms", 0, &[]);
+    site.expect("move east--west --to west --yes --force --no-deny-writes --quiet-for 200ms", 0, &[]);
     site.start(&["--file-wins"]);
-    site.wait_for("flow list -o csv", "west--east,running");
-    site.wait_for("flow list", "failed_over");
-    site.wait_for("config drift -o csv", "no overrides");
+    site.wait_for("status flows -o csv", "west--east,running");
+    site.wait_for("status flows", "failed_over");
+    site.wait_for("config show --overrides -o csv", "no overrides");
     site.expect("flow resume east--west", 5, &["is held by a move"]);
-    site.expect("flow topic recopy west--east orders --yes", 5, &["failed over"]);
+    site.expect("repair recopy west--east orders --yes", 5, &["failed over"]);
 }
 
 #[test]
@@ -95,7 +96,7 @@ fn a_created_flow_and_a_pause_survive_an_outage_of_the_target() {
     site.stop();
     north.stop().expect("stopped");
     site.start(&[]);
-    site.wait_for("flow list -o csv", "east--north,unreachable");
+    site.wait_for("status flows -o csv", "east--north,unreachable");
     site.expect(
         "status summary --check",
         3,
@@ -112,5 +113,5 @@ fn a_created_flow_and_a_pause_survive_an_outage_of_the_target() {
     site.stop();
     fs::remove_dir_all(site.path("cache")).expect("removed");
     site.start(&[]);
-    site.wait_for("flow list -o csv", "east--north,paused");
+    site.wait_for("status flows -o csv", "east--north,paused");
 }

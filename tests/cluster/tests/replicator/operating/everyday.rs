@@ -13,25 +13,25 @@ fn a_topic_is_added_removed_and_pruned() {
     let site = Site::running("topics = [\"orders\"]");
     topic::create(&site.east, "pay.eu", 1, &[]).expect("a topic");
     numbered::fill(&site.east, "pay.eu", "record", 0..5);
-    site.expect("flow topic add east--west pay.ue", 2, &["a topic of the source", "ACLs"]);
-    site.expect("flow topic add east--west pay.eu --dry-run", 0, &["would add topic"]);
-    site.expect("flow topic add east--west pay.eu", 0, &["east.pay.eu"]);
+    site.expect("flow update east--west --add-topic pay.ue", 2, &["a topic of the source", "ACLs"]);
+    site.expect("flow update east--west --add-topic pay.eu --dry-run", 0, &["would add topic"]);
+    site.expect("flow update east--west --add-topic pay.eu", 0, &["east.pay.eu"]);
     site.wait_for_records("east.pay.eu", 5);
-    site.expect("flow topic remove east--west pay.eu", 0, &["topic removed"]);
-    site.expect("config drift", 0, &["no overrides"]);
+    site.expect("flow update east--west --remove-topic pay.eu", 0, &["topic removed"]);
+    site.expect("config show --overrides", 0, &["no overrides"]);
     numbered::fill(&site.east, "pay.eu", "record", 5..8);
-    site.expect("flow topic add east--west pay.eu", 0, &[]);
+    site.expect("flow update east--west --add-topic pay.eu", 0, &[]);
     site.wait_for_records("east.pay.eu", 8);
     site.expect("flow verify east--west --topic typo --wait", 4, &["--topic typo matches no topic"]);
     site.expect("flow verify east--west --topic typo", 4, &["--topic typo matches no topic"]);
 
-    site.expect("flow topic prune east--west pay.eu --yes", 4, &["no orphaned topic"]);
+    site.expect("repair prune east--west pay.eu --yes", 4, &["no orphaned topic"]);
     admin::delete(&site.east, "pay.eu").expect("deleted");
-    site.wait_for("flow topics east--west --state orphaned -o csv", "pay.eu,east.pay.eu,orphaned");
-    site.expect("flow topic prune east--west", 2, &["east.pay.eu", "--yes"]);
-    site.expect("flow topic prune east--west --dry-run", 0, &["would delete"]);
+    site.wait_for("status east--west topics --state orphaned -o csv", "pay.eu,east.pay.eu,orphaned");
+    site.expect("repair prune east--west", 2, &["east.pay.eu", "--yes"]);
+    site.expect("repair prune east--west --dry-run", 0, &["would delete"]);
     assert!(topic::names(&site.west).expect("topics").contains("east.pay.eu"));
-    site.expect("flow topic prune east--west --yes", 0, &["east.pay.eu"]);
+    site.expect("repair prune east--west --yes", 0, &["east.pay.eu"]);
     let left = topic::names(&site.west).expect("topics");
     assert!(!left.contains("east.pay.eu") && left.contains("east.orders"), "{left:?}");
 }
@@ -45,11 +45,11 @@ fn a_recopy_has_each_record_once_under_either_policy() {
         // A record that is not the source's shows whether the remote topic is a new one.
         numbered::fill(&site.west, "east.orders", "stray", 0..1);
         site.expect(
-            "flow topic recopy east--west orders --dry-run -o csv",
+            "repair recopy east--west orders --dry-run -o csv",
             0,
             &[&format!("orders,east.orders,2,{},{count}", count + 1)],
         );
-        site.expect("flow topic recopy east--west orders --yes", 0, &[]);
+        site.expect("repair recopy east--west orders --yes", 0, &[]);
         numbered::fill(&site.east, "orders", "record", count..count + 5);
         site.expect("flow wait east--west --timeout 120s", 0, &["has caught up"]);
         assert_eq!(
@@ -58,10 +58,10 @@ fn a_recopy_has_each_record_once_under_either_policy() {
         );
         site.expect("flow verify east--west --topic orders --wait", 0, &["0 differ"]);
     }
-    assert_eq!(site.json("flow losses east--west")["ledger"], json!([]));
+    assert_eq!(site.json("status east--west losses")["ledger"], json!([]));
     groups::commit(&site.east, "billing", &[("orders", 0, 7)]).expect("committed");
-    site.wait_for("flow group east--west billing -o csv", "orders,0,east.orders,7,7");
-    site.expect("flow topic recopy east--west ordres --yes", 4, &["ordres"]);
+    site.wait_for("status east--west groups --group billing -o csv", "orders,0,east.orders,7,7");
+    site.expect("repair recopy east--west ordres --yes", 4, &["ordres"]);
 
     // A wait also covers a topic that the flow has not found yet.
     topic::create(&site.east, "new", 1, &[]).expect("a topic");
@@ -79,9 +79,9 @@ fn a_timed_pause_ends_unless_somebody_changes_it() {
     numbered::fill(&site.east, "orders", "record", 10..12);
     site.start(&[]);
     site.wait_for("status", "east--west is paused until");
-    site.wait_for("flow lag east--west -o csv", "orders,0,10,12,2");
+    site.wait_for("status east--west lag -o csv", "orders,0,10,12,2");
     site.expect("flow wait east--west --timeout 120s", 3, &["orders:0 is paused"]);
-    site.expect("support-bundle bundle.json", 0, &[]);
+    site.expect("tools support-bundle bundle.json", 0, &[]);
     assert!(
         fs::read_to_string(site.path("bundle.json"))
             .expect("a bundle")
@@ -95,7 +95,7 @@ fn a_timed_pause_ends_unless_somebody_changes_it() {
     site.expect("flow resume east--west", 0, &[]);
     site.wait_for_records("east.orders", 12);
     site.expect("flow pause east--west --for 1s", 0, &[]);
-    site.wait_for("config drift", "no overrides");
+    site.wait_for("config show --overrides", "no overrides");
     numbered::fill(&site.east, "orders", "record", 12..14);
     site.wait_for_records("east.orders", 14);
 }
@@ -103,20 +103,20 @@ fn a_timed_pause_ends_unless_somebody_changes_it() {
 #[test]
 fn the_log_level_changes_for_a_while_and_the_bundle_has_no_secret() {
     let site = Site::running("scram_passwords = { alice = \"password-canary\" }");
-    site.expect("log-level dbug", 2, &["error, warn, info, debug"]);
-    site.expect("log-level debug --dry-run", 0, &[]);
+    site.expect("tools log-level dbug", 2, &["error, warn, info, debug"]);
+    site.expect("tools log-level debug --dry-run", 0, &[]);
     assert!(site.json("log-level")["filter"] == "info" && !site.log().contains("DEBUG"));
-    site.expect("log-level debug", 0, &[]);
+    site.expect("tools log-level debug", 0, &[]);
     site.expect("flow restart east--west", 0, &[]);
     until("a debug line", || {
         ensure!(site.log().contains("DEBUG"), "none");
         Ok(())
     });
-    site.expect("log-level trace --for 100ms", 0, &[]);
-    site.wait_for("log-level -o csv", "info,,info");
+    site.expect("tools log-level trace --for 100ms", 0, &[]);
+    site.wait_for("tools log-level -o csv", "info,,info");
 
-    site.expect("support-bundle bundle.json", 0, &[]);
-    site.expect("support-bundle bundle.json", 2, &["can't be written"]);
+    site.expect("tools support-bundle bundle.json", 0, &[]);
+    site.expect("tools support-bundle bundle.json", 2, &["can't be written"]);
     let text = fs::read_to_string(site.path("bundle.json")).expect("a bundle");
     let bundle: Value = serde_json::from_str(&text).expect("JSON");
     assert_eq!(bundle["missing"], json!({}));

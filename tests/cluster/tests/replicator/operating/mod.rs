@@ -38,7 +38,7 @@ impl Site {
         let mut site = Self::new();
         site.write("", flow);
         site.start(&[]);
-        site.wait_for("flow list -o csv", "east--west,running");
+        site.wait_for("status flows -o csv", "east--west,running");
         site
     }
 
@@ -74,7 +74,7 @@ impl Site {
         command.env_remove("STRAIT_ADDRESS").args(["replicate", "--config", "strait.toml"]).args(options);
         let log = File::create(self.path("strait.log")).expect("a log");
         self.daemon = Some(command.stderr(log).spawn().expect("a daemon"));
-        self.wait_for("flow list -o csv", "id,state");
+        self.wait_for("status flows -o csv", "id,state");
     }
 
     fn stop(&mut self) {

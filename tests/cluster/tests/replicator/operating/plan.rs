@@ -201,5 +201,5 @@ fn a_plan_warns_of_another_cluster_and_never_sends_secrets_elsewhere() {
     let plan = site.json("config plan");
     assert_eq!(plan["changes"][0]["settings"], json!([{ "key": "paused", "from": true, "to": false }]));
     assert_eq!(comparable(site.json("config reload")), comparable(plan));
-    site.wait_for("flow list -o csv", "east--west,running");
+    site.wait_for("status flows -o csv", "east--west,running");
 }

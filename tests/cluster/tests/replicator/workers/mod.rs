@@ -165,7 +165,7 @@ fn moving<'a>(east: &Kafka, west: &'a Kafka, remote: &'a str) -> impl FnMut() ->
 
 fn drain(asked: &Strait, worker: &str) {
     let mut command = Command::new(binary::path());
-    command.args(["worker", "drain", worker, "--yes", "--address", &asked.address()]);
+    command.args(["tools", "worker", "drain", worker, "--yes", "--address", &asked.address()]);
     let output = command.output().expect("the program runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(String::from_utf8_lossy(&output.stdout).contains(worker));

@@ -63,10 +63,10 @@ impl Drop for KilledOnDrop {
 
 /// The backup ends by SIGKILL.
 pub(super) fn follow_changes(cluster: &MixedCluster, commands: &Commands) -> Result<()> {
-    let line = "metadata backup --to saved --command-config admin --follow --interval 100ms --snapshot-interval 5s --keep 999";
+    let line = "tools metadata backup --to saved --command-config admin --follow --interval 100ms --snapshot-interval 5s --keep 999";
     let running = KilledOnDrop(commands.command(line).spawn()?);
     wait_until_current(commands)?;
-    commands.expect("metadata backup --to saved --command-config admin", 5, "in use")?;
+    commands.expect("tools metadata backup --to saved --command-config admin", 5, "in use")?;
     cluster.tools(CHANGES)?;
     topic::wait_for_partitions(cluster.broker(1), "orders", 2)?;
     numbered::fill(cluster.broker(1), "orders", "order", 0..1_000);
@@ -83,17 +83,23 @@ pub(super) fn follow_changes(cluster: &MixedCluster, commands: &Commands) -> Res
     wait_until_current(commands)?;
     drop(running);
     commands.expect(
-        &format!("metadata show users --command-config backup --cluster-id {}", cluster.id),
+        &format!("tools metadata show users --command-config backup --cluster-id {}", cluster.id),
         0,
         "alice",
     )?;
     commands.expect(
-        &format!("metadata show --command-config nobody --cluster-id {}", cluster.id),
+        &format!("tools metadata show --command-config nobody --cluster-id {}", cluster.id),
         1,
         "--operation ClusterAction",
     )?;
-    commands.expect("metadata show --command-config backup --cluster-id other", 1, "another cluster")?;
-    assert!(!commands.expect("metadata show configs --from saved", 0, "plugin.token")?.contains("canary"));
+    commands.expect(
+        "tools metadata show --command-config backup --cluster-id other",
+        1,
+        "another cluster",
+    )?;
+    assert!(
+        !commands.expect("tools metadata show configs --from saved", 0, "plugin.token")?.contains("canary")
+    );
     Ok(())
 }
 
@@ -113,7 +119,7 @@ fn wait_until_current(commands: &Commands) -> Result<()> {
 
 pub(super) fn wait_until_in_sync(commands: &Commands) -> Result<()> {
     wait::until("all replicas are in sync", PATIENCE, || {
-        let rows = commands.rows("metadata show partitions --command-config admin")?;
+        let rows = commands.rows("tools metadata show partitions --command-config admin")?;
         let behind = rows
             .iter()
             .find(|row| row["isr"].as_array().map(Vec::len) != row["replicas"].as_array().map(Vec::len));
@@ -123,7 +129,7 @@ pub(super) fn wait_until_in_sync(commands: &Commands) -> Result<()> {
 
 /// Each snapshot of a controller is Kafka's own image at an offset, while the backup has replayed the log.
 pub(super) fn compare_with_snapshots_of_kafka(cluster: &MixedCluster, commands: &Commands) -> Result<()> {
-    let first = commands.rows("metadata show generations --from saved")?[0]["first_offset"].as_i64();
+    let first = commands.rows("tools metadata show generations --from saved")?[0]["first_offset"].as_i64();
     let covered = first..=commands.summary("--from saved", "offset")?.as_i64();
     let (data, mut digests) = (cluster.controllers[0].folder()?.join("data"), Vec::new());
     for entry in fs::read_dir(data.join("__cluster_metadata-0"))? {
@@ -136,7 +142,11 @@ pub(super) fn compare_with_snapshots_of_kafka(cluster: &MixedCluster, commands: 
         fs::create_dir_all(&alone)?;
         fs::copy(path, alone.join(name))?;
         fs::copy(data.join("meta.properties"), alone.with_file_name("meta.properties"))?;
-        commands.expect(&format!("metadata backup --log-dir kafka-{offset} --to copy-{offset}"), 0, "")?;
+        commands.expect(
+            &format!("tools metadata backup --log-dir kafka-{offset} --to copy-{offset}"),
+            0,
+            "",
+        )?;
         let kafka = commands.summary(&format!("--from copy-{offset}"), "digest")?;
         assert_eq!(
             commands.summary(&format!("--from saved --at-offset {offset}"), "digest")?,
@@ -150,19 +160,19 @@ pub(super) fn compare_with_snapshots_of_kafka(cluster: &MixedCluster, commands: 
     assert!(different >= 4, "{digests:?}");
     let (oldest, _) = digests.iter().min().context("no snapshot")?;
     commands.expect(
-        &format!("metadata verify --from copy-{oldest} --command-config backup -o wide"),
+        &format!("tools metadata verify --from copy-{oldest} --command-config backup -o wide"),
         0,
         "same digest",
     )?;
     commands
-        .expect(&format!("metadata backup --log-dir kafka-{oldest} --to saved"), 5, "older metadata")
+        .expect(&format!("tools metadata backup --log-dir kafka-{oldest} --to saved"), 5, "older metadata")
         .map(drop)
 }
 
 pub(super) fn passes_all_levels(commands: &Commands) -> Result<()> {
     let jars = world::peers().env("VERSION", mixed::release().version).arg("jars").output()?.stdout;
     let rows = commands.rows(&format!(
-        "metadata verify --from saved --command-config backup --kafka {}",
+        "tools metadata verify --from saved --command-config backup --kafka {}",
         String::from_utf8(jars)?
     ))?;
     rows.iter().rev().take(5).rev().for_each(|row| println!("{row}"));
@@ -175,15 +185,17 @@ pub(super) fn passes_all_levels(commands: &Commands) -> Result<()> {
 
 pub(super) fn is_encrypted_and_pruned(commands: &Commands) -> Result<()> {
     fs::write(commands.folder.join("passphrase"), "open sesame\n")?;
-    let line = "metadata backup --to sealed --command-config admin --keep 1";
+    let line = "tools metadata backup --to sealed --command-config admin --keep 1";
     commands.expect(line, 0, "")?;
     commands.expect(&format!("{line} --passphrase-file passphrase --follow --for 1s"), 0, "")?;
     commands.expect(line, 2, "is encrypted")?;
-    let generations = commands.rows("metadata show generations --from sealed")?;
+    let generations = commands.rows("tools metadata show generations --from sealed")?;
     assert_eq!(generations.len(), 1);
     let generation =
         commands.folder.join("sealed").join(generations[0]["generation"].as_str().context("a name")?);
     assert!(!String::from_utf8_lossy(&fs::read(generation.join("snapshot.checkpoint"))?).contains("canary"));
-    commands.expect("metadata show topics --from sealed --passphrase-file passphrase", 0, "orders")?;
-    commands.expect("metadata verify --from sealed --passphrase-file admin", 2, "wrong passphrase").map(drop)
+    commands.expect("tools metadata show topics --from sealed --passphrase-file passphrase", 0, "orders")?;
+    commands
+        .expect("tools metadata verify --from sealed --passphrase-file admin", 2, "wrong passphrase")
+        .map(drop)
 }

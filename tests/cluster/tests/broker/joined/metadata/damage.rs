@@ -41,7 +41,7 @@ struct Trial<'a> {
 }
 
 pub(super) fn is_named(commands: &Commands) -> Result<()> {
-    let generations = commands.rows("metadata show generations --from saved")?;
+    let generations = commands.rows("tools metadata show generations --from saved")?;
     let longest = generations
         .iter()
         .max_by_key(|row| Some(row["last_offset"].as_i64()? - row["first_offset"].as_i64()?));
@@ -66,7 +66,7 @@ pub(super) fn is_named(commands: &Commands) -> Result<()> {
     trial.append_wrong_records()?;
     // What a crash leaves behind the manifest's length is no damage.
     fs::write(trial.damaged.join(LOG), [fs::read(trial.intact.join(LOG))?, vec![7; 30]].concat())?;
-    commands.expect("metadata verify --from damaged", 0, "passed").map(drop)
+    commands.expect("tools metadata verify --from damaged", 0, "passed").map(drop)
 }
 
 impl Trial<'_> {
@@ -80,12 +80,16 @@ impl Trial<'_> {
 
     fn expect(&self, level: u8, text: &str) -> Result<()> {
         let printed = self.commands.expect(
-            "metadata verify --from damaged -o jsonl",
+            "tools metadata verify --from damaged -o jsonl",
             3,
             &format!("failed at level {level}"),
         )?;
         assert!(printed.contains(text), "no `{text}` in {printed}");
-        self.commands.expect("metadata restore --from damaged --to never --node-id 1 --force", 3, text)?;
+        self.commands.expect(
+            "tools metadata restore --from damaged --to never --node-id 1 --force",
+            3,
+            text,
+        )?;
         assert!(!self.commands.folder.join("never").exists());
         self.repair()
     }

@@ -1,4 +1,4 @@
-//! `strait cluster check` and `strait broker --join` name each obstacle, and leave the cluster as it is.
+//! `strait tools cluster check` and `strait broker --join` name each obstacle, and leave the cluster as it is.
 
 use std::fs;
 
@@ -25,7 +25,7 @@ impl Applicant<'_> {
     }
 
     fn check(&self, code: i32, text: &str) -> Result<()> {
-        self.commands.expect(&format!("cluster check {} -o jsonl", self.options), code, text).map(drop)
+        self.commands.expect(&format!("tools cluster check {} -o jsonl", self.options), code, text).map(drop)
     }
 
     fn is_refused(&self, properties: &str, code: i32, text: &str) -> Result<()> {
@@ -53,7 +53,10 @@ pub(super) fn names_each_obstacle(cluster: &MixedCluster, commands: &Commands) -
     let options =
         format!("--join {} --data applicant --config server.properties", cluster.broker(1).address());
     let applicant = Applicant { commands, options };
-    if commands.expect("metadata show features --command-config admin", 0, "")?.contains("share.version") {
+    if commands
+        .expect("tools metadata show features --command-config admin", 0, "")?
+        .contains("share.version")
+    {
         applicant.is_refused("", 3, "kafka-features downgrade --feature share.version=0")?;
         applicant.is_refused("", 3, "kafka-features downgrade --feature streams.version=0")?;
         cluster.tools(&["FeatureCommand downgrade --feature share.version=0 --feature streams.version=0"])?;

@@ -1,6 +1,6 @@
-//! `strait metadata` and `strait cluster check` beside two brokers of Kafka, whose controllers ask for SASL. With
+//! `strait tools metadata` and `strait tools cluster check` beside two brokers of Kafka, whose controllers ask for SASL. With
 //! `STRAIT_BACKUP_CONTROLLERS=3` each controller is killed once during the backup, and then all lose their disks. Without
-//! it the only restore is that of `strait metadata verify`.
+//! it the only restore is that of `strait tools metadata verify`.
 
 mod backup;
 mod damage;

@@ -21,15 +21,15 @@ pub(super) fn after_loss_of_all_controllers(cluster: &MixedCluster, commands: &C
         controller.kill()?;
         fs::remove_dir_all(controller.folder()?.join("data"))?;
     }
-    commands.expect("metadata restore --from saved --to never --node-id 1", 3, &broker.address())?;
+    commands.expect("tools metadata restore --from saved --to never --node-id 1", 3, &broker.address())?;
 
     let began = Instant::now();
     cluster.brokers.values().try_for_each(|broker| broker.kill())?;
-    commands.expect(&format!("metadata backup --log-dir {} --to of-broker", data.display()), 0, "")?;
-    commands.expect("metadata show topics --from of-broker", 0, "later")?;
+    commands.expect(&format!("tools metadata backup --log-dir {} --to of-broker", data.display()), 0, "")?;
+    commands.expect("tools metadata show topics --from of-broker", 0, "later")?;
     for (id, controller) in (FIRST_CONTROLLER_ID..).zip(&cluster.controllers) {
         let line = format!(
-            "metadata restore --from saved --to {}/data --node-id {id}",
+            "tools metadata restore --from saved --to {}/data --node-id {id}",
             controller.folder()?.display()
         );
         commands.expect(&line, 0, &cluster.id)?;
@@ -46,6 +46,6 @@ pub(super) fn after_loss_of_all_controllers(cluster: &MixedCluster, commands: &C
     let names: Vec<_> =
         fs::read_dir(data)?.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     assert!(names.iter().any(|name| name.starts_with("later-0") && name.ends_with("-stray")), "{names:?}");
-    commands.expect("metadata verify --from saved --command-config admin", 3, "level 4")?;
-    commands.expect("metadata backup --to saved --command-config admin", 0, "").map(drop)
+    commands.expect("tools metadata verify --from saved --command-config admin", 3, "level 4")?;
+    commands.expect("tools metadata backup --to saved --command-config admin", 0, "").map(drop)
 }

@@ -31,7 +31,7 @@ pub(super) fn an_unregistered_controller_stops_nothing(cluster: &MixedCluster) -
     let commands = Commands { folder: folder.path().to_owned() };
     let controllers = || {
         commands.expect(
-            &format!("metadata backup --bootstrap {} --to saved", cluster.controller_addresses()),
+            &format!("tools metadata backup --bootstrap {} --to saved", cluster.controller_addresses()),
             0,
             "",
         )?;
@@ -43,7 +43,7 @@ pub(super) fn an_unregistered_controller_stops_nothing(cluster: &MixedCluster) -
     until("two controllers are registered", controllers, |count| *count == 2)?;
     tell_controller(cluster, ApiKey::UNREGISTER_CONTROLLER, &[&id[..], &[0]].concat())?;
     until("one controller is registered", controllers, |count| *count == 1)?;
-    commands.expect("metadata verify --from saved", 0, "passed")?;
+    commands.expect("tools metadata verify --from saved", 0, "passed")?;
     Topic::create(cluster, "afterwards", &[1, 2, 3], &[]).map(drop)
 }
 
@@ -54,7 +54,7 @@ pub(super) fn an_unenforced_config_is_reported(cluster: &MixedCluster) -> Result
     until("the broker warns", || cluster.broker(1).log(), |log| log.contains(WARNING))?;
     let folder = tempfile::tempdir()?;
     let line = format!(
-        "cluster check --join {} --node-id 7 --data new --listen 127.0.0.1:0 -o jsonl",
+        "tools cluster check --join {} --node-id 7 --data new --listen 127.0.0.1:0 -o jsonl",
         cluster.broker(1).address()
     );
     // The applicant's defaults also give errors, because the coordinators' topics do not exist yet.
