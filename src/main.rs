@@ -111,20 +111,10 @@ enum Command {
     /// Use Kafka clients, diagnostics, benchmarks and other tools.
     #[command(subcommand)]
     Tools(Tool),
-    // Each tool was released as a command of its own.
-    #[command(flatten)]
-    ReleasedTool(Tool),
-}
-
-fn program() -> clap::Command {
-    Arguments::command().mut_subcommands(|command| {
-        let is_tool = Tool::has_subcommand(command.get_name());
-        command.hide(is_tool)
-    })
 }
 
 fn main() -> ExitCode {
-    let matches = shared_options::explain_once(program()).get_matches();
+    let matches = shared_options::explain_once(Arguments::command()).get_matches();
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     if let Some(commit) = COMMIT {
         strait_http::set_commit(commit);
@@ -150,7 +140,7 @@ fn main() -> ExitCode {
         Command::Repair(arguments) => command::flow::repair::run(&arguments),
         Command::Config(arguments) => command::config::run(&arguments),
         Command::Audit(arguments) => command::audit::run(&arguments),
-        Command::Tools(tool) | Command::ReleasedTool(tool) => command::tools::run(tool, program),
+        Command::Tools(tool) => command::tools::run(tool, Arguments::command),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     check_and_print(&configuration, &options, arguments.output)
 }
 
-pub(super) fn print_valid(file: &Path, configuration: &Configuration) -> Result<(), Failure> {
+fn print_valid(file: &Path, configuration: &Configuration) -> Result<(), Failure> {
     let (clusters, flows) = (configuration.clusters.len(), configuration.flows.len());
     Ok(output::print_line(&format!("{}: valid; clusters: {clusters}, flows: {flows}", file.display()))?)
 }

@@ -1,4 +1,4 @@
-//! `strait config`: check a file before it is used, or print one to start from.
+//! `strait config`: show, reload, export, import and explain the configuration.
 
 // Changes by REST that override the file.
 mod drift;
@@ -24,24 +24,12 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Print a template of the configuration file, with a comment on every key.
-    #[command(hide = true)]
-    Template,
-    /// List all errors in a configuration file, without connecting to its clusters. The exit code is 2 if there are any.
-    #[command(hide = true)]
-    Validate {
-        /// Configuration file to validate, in TOML or YAML.
-        file: PathBuf,
-    },
     /// Show the configuration of a running replicator, and where each value comes from. Secrets are hidden.
     Show(ShowArguments),
     /// Show what reloading the configuration file would change, and which of its values are overridden.
     Plan(PlanArguments),
     /// Make a running replicator read its configuration file again and apply the differences.
     Reload(ReloadArguments),
-    /// List the settings that were changed through the REST API or the CLI and now override the configuration file.
-    #[command(hide = true)]
-    Drift(drift::DriftArguments),
     /// Print the running flows or the configuration file as TOML, with the changes made through the REST API or the CLI.
     Export(export::ExportArguments),
     /// Discard the changes that were made through the REST API or the CLI, so that the configuration file applies again.
@@ -69,15 +57,13 @@ enum Action {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
-        Action::Template | Action::Explain { template: true, .. } => output::print(&keys::template())?,
-        Action::Validate { file } => super::check::print_valid(file, &load::configuration(file)?)?,
+        Action::Explain { template: true, .. } => output::print(&keys::template())?,
         Action::Import { files, clients, output } => import_files(files, clients, output.as_deref())?,
         Action::Explain { key: Some(key), .. } => explain(key)?,
         Action::Explain { key: None, .. } => output::print(&keys::table())?,
         Action::Show(arguments) => running::show(arguments)?,
         Action::Plan(arguments) => running::plan(arguments)?,
         Action::Reload(arguments) => running::reload(arguments)?,
-        Action::Drift(arguments) => drift::show(&arguments.daemon, arguments.output, arguments.check)?,
         Action::Export(arguments) => export::run(arguments)?,
         Action::Reset(arguments) => drift::reset(arguments)?,
     }

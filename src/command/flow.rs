@@ -34,8 +34,6 @@ pub(super) mod section;
 mod settings;
 // What is shown.
 mod show;
-// Single topics of a flow.
-mod topic;
 // The settings of one topic.
 mod topic_settings;
 // Topics that are copied, and those that are not.
@@ -79,18 +77,6 @@ enum Action {
     Wait(wait::Arguments),
     /// Compare the source and the target of a running flow record by record.
     Verify(verify::VerifyArguments),
-    // The rest are released names of what `status`, `move`, `failover` and `repair` do.
-    #[command(flatten)]
-    Show(show::Action),
-    #[command(flatten)]
-    Operation(operation::Action),
-    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exits with 3 if the flow is not
-    /// ready.
-    #[command(hide = true)]
-    Readiness(readiness::Arguments),
-    /// Control single topics of a flow.
-    #[command(hide = true, subcommand)]
-    Topic(topic::Action),
 }
 
 pub(crate) fn run(Arguments { shared, action }: Arguments) -> Result<(), Failure> {
@@ -99,9 +85,5 @@ pub(crate) fn run(Arguments { shared, action }: Arguments) -> Result<(), Failure
         Action::Change(action) => change::run(daemon, output, action),
         Action::Wait(arguments) => wait::run(daemon, output, &arguments),
         Action::Verify(arguments) => verify::run(daemon, output, &arguments),
-        Action::Show(action) => show::run(daemon, output, &action),
-        Action::Operation(action) => operation::run(daemon, output, action),
-        Action::Readiness(arguments) => readiness::run(daemon, output, &arguments),
-        Action::Topic(action) => topic::run(daemon, output, &action),
     }
 }

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use clap::Subcommand;
 use serde_json::json;
 use strait_replicator::config::Configuration;
 use strait_replicator::take_over::{TakeOverRow, plan_flow};
@@ -12,19 +11,10 @@ use crate::import::{self, ClientFiles, Purpose};
 use crate::{Failure, load};
 
 #[derive(clap::Args)]
-#[command(subcommand_negates_reqs = true)]
 pub(crate) struct Arguments {
     /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
-    #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
+    #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
-    #[command(flatten)]
-    preview: Preview,
-    #[command(subcommand)]
-    action: Option<Action>,
-}
-
-#[derive(clap::Args, Default, PartialEq)]
-struct Preview {
     /// MirrorMaker 2's properties file, Kafka Connect's JSON, Strimzi's YAML or Strait's TOML.
     #[arg(required = true, conflicts_with = "consumer_config", value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -36,13 +26,6 @@ struct Preview {
     /// Required, as a reminder that this command only shows the plan. To really migrate, run `strait replicate`.
     #[arg(long, required = true)]
     dry_run: bool,
-}
-
-#[derive(Subcommand)]
-enum Action {
-    /// Show the offset at which Strait would resume each partition when it takes over from MirrorMaker 2.
-    #[command(hide = true)]
-    Mm2(Preview),
 }
 
 const COLUMNS: Columns = Columns {
@@ -63,12 +46,8 @@ const COLUMNS: Columns = Columns {
 };
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let preview @ Preview { clusters, .. } = match &arguments.action {
-        None => &arguments.preview,
-        Some(Action::Mm2(preview)) if arguments.preview == Preview::default() => preview,
-        Some(_) => return Err(Failure::WrongInput("error: files and options must follow `mm2`".to_owned())),
-    };
-    let configuration = configuration(preview)?;
+    let clusters = &arguments.clusters;
+    let configuration = configuration(arguments)?;
     let is_near = |target: &String| clusters.is_empty() || clusters.contains(target);
     run_async(async {
         let mut rows = Vec::new();
@@ -82,7 +61,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     })
 }
 
-fn configuration(Preview { files, clients, clusters, .. }: &Preview) -> Result<Configuration, Failure> {
+fn configuration(Arguments { files, clients, clusters, .. }: &Arguments) -> Result<Configuration, Failure> {
     let imported = match files.as_slice() {
         [] => import::client_files(clients, Purpose::Run)?,
         [file] => match load::ending(file).as_str() {

@@ -63,7 +63,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
         Some(Section::Flows) if flow.named().is_some() => Err(Failure::WrongInput(
             "error: the section flows lists all flows; for one flow, use summary".to_owned(),
         )),
-        Some(section) => section.show(&daemon, output, &flow, options, watch),
+        Some(section) => watch.run(&|| section.show(&daemon, output, &flow, &options)),
     }
 }
 

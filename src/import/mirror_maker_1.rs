@@ -35,7 +35,7 @@ const FORMER_KEYS: [&str; 17] = [
 ];
 
 // The aliases are the tools' own names for these options.
-#[derive(clap::Args, Default, PartialEq)]
+#[derive(clap::Args)]
 pub(crate) struct ClientFiles {
     /// The consumer's properties file of MirrorMaker 1 or uReplicator.
     #[arg(long, alias = "consumer.config", value_name = "FILE", requires_all = ["producer_config", "include"], conflicts_with = "files")]

@@ -43,7 +43,7 @@ pub enum LifecycleError {
     #[error("another running broker already uses node.id {0}: stop that broker, or choose another node.id")]
     DuplicateId(i32),
     #[error(
-        "the controller rejected this broker's registration with {0}: run `strait cluster check --join` to find the cause"
+        "the controller rejected this broker's registration with {0}: run `strait tools cluster check --join` to find the cause"
     )]
     Refused(ErrorCode),
     #[error(

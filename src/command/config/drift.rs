@@ -12,18 +12,6 @@ use crate::command::kafka::{Columns, Output};
 use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
-pub(super) struct DriftArguments {
-    /// Exit with code 8 if any change made through the REST API or the CLI overrides the configuration file.
-    #[arg(long)]
-    pub(super) check: bool,
-    #[command(flatten)]
-    pub(super) daemon: DaemonArguments,
-    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
-    #[arg(short, long, value_enum, default_value_t = Output::Table)]
-    pub(super) output: Output,
-}
-
-#[derive(clap::Args)]
 pub(super) struct ResetArguments {
     /// Reset only this flow, such as east--west. Default: all flows.
     #[arg(value_parser = flow)]

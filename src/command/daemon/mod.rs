@@ -55,7 +55,7 @@ pub(super) struct DaemonArguments {
 }
 
 impl DaemonArguments {
-    /// Gives every failure its own exit code. Released commands that only read exit with 1 instead.
+    /// Gives every failure its own exit code. Otherwise a read that fails exits with 1, as the manual says of some tools.
     pub(super) fn keep_causes(&mut self) {
         self.keeps_causes = true;
     }

@@ -9,27 +9,16 @@ use super::changed::Changed;
 use super::choice::require_flow;
 use super::chosen_topic::Partitions;
 use super::effect::Effect;
-use super::limit::{self, LimitArguments};
 use super::settings::{Setting, body, setting, wrong_setting};
 use super::update;
 use crate::Failure;
 use crate::command::daemon::answers::flows::Flow;
 use crate::command::daemon::answers::parse;
-use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
+use crate::command::daemon::{DaemonArguments, Request, change_rows};
 use crate::command::kafka::{Output, time};
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Show the settings of a flow, and where each value comes from.
-    #[command(hide = true)]
-    Config {
-        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-        #[arg(value_parser = flow)]
-        flow: String,
-        /// Show only settings that differ from the default.
-        #[arg(long)]
-        changed: bool,
-    },
     /// Create a replication flow between two clusters that are defined in the configuration file.
     #[command(mut_args(require_flow))]
     Create {
@@ -41,9 +30,6 @@ pub(super) enum Action {
     },
     /// Change the settings, the topics or the rate limit of a running flow, or the settings of one topic.
     Update(update::Arguments),
-    /// Limit how many bytes per second a flow reads from the source. If you give no limit, show the current limits.
-    #[command(hide = true)]
-    Limit(LimitArguments),
     /// Pause a flow or one of its topics. With --for or --until, the flow resumes automatically.
     Pause {
         #[command(flatten)]
@@ -93,10 +79,6 @@ pub(super) struct Part {
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> Result<(), Failure> {
     match action {
-        Action::Config { flow, changed } => {
-            let answer = daemon.call(&Request::get(&["v1", "flows", &flow, "config"]))?;
-            show_values(output, answer, changed, "")
-        }
         Action::Create { of, settings } => {
             let mut settings = body(&settings, &[]).map_err(wrong_setting)?;
             for (key, alias) in ends(of.flow.copying(daemon)?, &settings)? {
@@ -106,7 +88,6 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> R
             of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
         }
         Action::Update(arguments) => update::run(daemon, output, arguments),
-        Action::Limit(arguments) => limit::run(daemon, output, &arguments),
         Action::Pause { of, part: Part { topic: Some(topic), only }, .. } => {
             of.topic(daemon, topic)?.pause(daemon, output, &only, &of.wait)
         }

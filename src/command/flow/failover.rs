@@ -41,17 +41,22 @@ enum Action {
 }
 
 pub(crate) fn run(Arguments { mut shared, action }: Arguments) -> Result<(), Failure> {
-    let action = match action {
-        Action::Drill(drill) => operation::Action::RunDrill(drill),
-        Action::Approve(told) => operation::Action::Approve(told),
-        Action::Abort(told) => operation::Action::Abort(told),
+    shared.daemon.keep_causes();
+    let (daemon, output) = (&shared.daemon, shared.output);
+    match action {
+        Action::Drill(drill) => drill.run(daemon, output),
+        Action::Approve(told) => told.run(daemon, output, "approve"),
+        Action::Abort(told) => told.run(daemon, output, "abort"),
         Action::Report { mut flow, id, drill } => {
             let id = id.or_else(|| flow.take_other_word()).unwrap_or_else(|| "latest".to_owned());
-            if drill { operation::Action::Drill { flow, id } } else { operation::Action::Report { flow, id } }
+            let (flow, kind) = if drill {
+                (flow.last_drilled(daemon)?, "drills")
+            } else {
+                (flow.last_moved(daemon)?, "reports")
+            };
+            operation::show_report(daemon, output, &["v1", "flows", flow, kind, &id])
         }
-        Action::Now(moved) => operation::Action::Failover(moved),
-        Action::Reverse(begun) => operation::Action::Reverse(begun),
-    };
-    shared.daemon.keep_causes();
-    operation::run(&shared.daemon, shared.output, action)
+        Action::Now(Moved { begun, topics }) => begun.run(daemon, output, "failover", &topics),
+        Action::Reverse(begun) => begun.run(daemon, output, "reverse", &[]),
+    }
 }

@@ -11,17 +11,11 @@ use crate::{Cause, Failure};
 pub(super) const STOPPED_AT_LOSS: [&str; 5] =
     ["retention_gap", "recreated", "truncated", "diverged", "refused"];
 
-#[derive(clap::Args)]
+/// An empty list lets every topic, or every state, pass.
 pub(super) struct PartitionFilter {
-    /// Show only partitions of this source topic; can be repeated.
-    #[arg(long)]
     pub(super) topic: Vec<String>,
-    /// Show only partitions in this replication state, such as `running`, or `refused` (the target rejects a record); can be
-    /// repeated.
-    #[arg(long)]
     pub(super) state: Vec<String>,
-    /// Show only partitions with lag.
-    #[arg(long)]
+    /// Only partitions with lag.
     pub(super) behind: bool,
 }
 

@@ -6,27 +6,8 @@ use serde_json::{Map, Value, json};
 use super::changed::Changed;
 use super::effect::Effect;
 use crate::Failure;
-use crate::command::daemon::answers::configuration::Settings;
-use crate::command::daemon::answers::parse;
-use crate::command::daemon::{DaemonArguments, Request, retain_rows, show_values};
+use crate::command::daemon::{DaemonArguments, Request};
 use crate::command::kafka::Output;
-
-/// The keys of a flow that limit it.
-const KEYS: [&str; 3] = ["rate_limit_bytes", "rate_limit_hours", "topic_settings"];
-
-#[derive(clap::Args)]
-pub(super) struct LimitArguments {
-    #[command(flatten)]
-    pub(super) of: Changed,
-    /// Rate limit in bytes per second, such as 1048576, 10MiB or 10MB. `none` removes the limit.
-    #[arg(value_parser = rate)]
-    pub(super) limit: Option<u64>,
-    /// Apply the rate limit only to this source topic. The limit of the whole flow still applies too.
-    #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
-    pub(super) topic: Option<String>,
-    #[command(flatten)]
-    pub(super) schedule: Schedule,
-}
 
 #[derive(clap::Args)]
 pub(super) struct Schedule {
@@ -39,54 +20,33 @@ pub(super) struct Schedule {
     all_hours: bool,
 }
 
-pub(super) fn run(
+/// Sets the limit of a flow, or of one of its topics.
+pub(super) fn set(
     daemon: &DaemonArguments,
     output: Output,
-    arguments: &LimitArguments,
+    of: &Changed,
+    topic: Option<&str>,
+    limit: Option<u64>,
+    schedule: &Schedule,
 ) -> Result<(), Failure> {
-    let settings = arguments.settings();
-    let flow = arguments.of.flow.copying(daemon)?;
-    if settings.is_empty() {
-        return show(daemon, output, flow);
+    let mut settings = Map::new();
+    if let Some(limit) = limit {
+        settings.insert("rate_limit_bytes".to_owned(), limit.into());
     }
-    if let Some(topic) = &arguments.topic {
-        let path = ["v1", "flows", flow, "topics", topic, "limit"];
-        let request = Request { method: "POST", ..Request::get(&path) };
-        return arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled);
+    if schedule.is_given() {
+        let hours = schedule.hours.iter().map(|(hours, limit)| (hours.clone(), json!(limit)));
+        settings.insert("rate_limit_hours".to_owned(), Value::Object(hours.collect()));
     }
-    let path = ["v1", "flows", flow, "limit"];
+    let mut path = vec!["v1", "flows", of.flow.copying(daemon)?];
+    path.extend(topic.into_iter().flat_map(|topic| ["topics", topic]));
+    path.push("limit");
     let request = Request { method: "POST", ..Request::get(&path) };
-    arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
-}
-
-fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Failure> {
-    let mut answer = daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?;
-    let Settings { values } = parse(&answer.body)?;
-    retain_rows(
-        &mut answer.body,
-        "values",
-        values.iter().map(|setting| KEYS.contains(&setting.key.as_str())),
-    );
-    show_values(output, answer, false, "")
+    of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
 }
 
 impl Schedule {
     pub(super) fn is_given(&self) -> bool {
         self.all_hours || !self.hours.is_empty()
-    }
-}
-
-impl LimitArguments {
-    fn settings(&self) -> Map<String, Value> {
-        let mut settings = Map::new();
-        if let Some(limit) = self.limit {
-            settings.insert("rate_limit_bytes".to_owned(), limit.into());
-        }
-        if self.schedule.is_given() {
-            let hours = self.schedule.hours.iter().map(|(hours, limit)| (hours.clone(), json!(limit)));
-            settings.insert("rate_limit_hours".to_owned(), Value::Object(hours.collect()));
-        }
-        settings
     }
 }
 

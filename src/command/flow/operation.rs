@@ -1,15 +1,14 @@
-//! Promotes, failovers, reverses, failbacks and drills, and what became of them. `Action` has their released names.
+//! Operations that move clients, drills, and what became of them.
 
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
-use clap::Subcommand;
 use serde_json::{Value, json};
 
 use super::choice::FlowChoice;
 use crate::command::daemon::answers::failover::{ActiveSide, Drill, Operation, Plan, Report, Started, Step};
 use crate::command::daemon::answers::{WithJson, parse};
-use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WatchArguments, rows_of, show};
+use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, rows_of, show};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Cause, Failure, output};
 
@@ -24,79 +23,6 @@ const STEP_COLUMNS: Columns = Columns {
     table: &["step", "found"],
 };
 pub(super) const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
-
-#[derive(Subcommand)]
-pub(super) enum Action {
-    /// Do a planned switchover: move clients to the target cluster without losing records. The source must be up. Exits with code
-    /// 3 if the result is not `passed`.
-    #[command(hide = true)]
-    Promote(Moved),
-    /// Fail over to the target cluster when the source is down. Records that have not been copied yet will be missing on the
-    /// target. This replaces any promote, reverse or failback in progress.
-    #[command(hide = true)]
-    Failover(Moved),
-    /// After a failover, start replicating from the original target back to the recovered original source. If the original
-    /// source has lost records, Strait restores them from the original target.
-    #[command(hide = true)]
-    Reverse(Begun),
-    /// Move clients back to the source cluster after a promote or failover.
-    #[command(hide = true)]
-    Failback {
-        #[command(flatten)]
-        moved: Moved,
-        /// What to do with records that the source accepted before the failover and Strait had not yet copied.
-        #[arg(long, value_parser = ["drop", "export", "replay"])]
-        unsent: Option<String>,
-    },
-    /// Show the latest promote, failover, reverse or failback of a flow, with its steps.
-    #[command(hide = true)]
-    Operation {
-        #[command(flatten)]
-        flow: FlowChoice,
-        #[command(flatten)]
-        watch: WatchArguments,
-    },
-    /// Approve a promote, failover, reverse or failback that somebody else has requested.
-    #[command(hide = true)]
-    Approve(Told),
-    /// Abort a running promote, failover, reverse or failback, and roll it back. This is possible only before the step that lets
-    /// clients move to the other cluster.
-    #[command(hide = true)]
-    Abort(Told),
-    /// Show the report of a promote, failover, reverse or failback. Use -o json for all details.
-    #[command(hide = true)]
-    Report {
-        #[command(flatten)]
-        flow: FlowChoice,
-        /// Id of the promote, failover, reverse or failback.
-        #[arg(default_value = "latest")]
-        id: String,
-    },
-    /// Rehearse a failover without affecting any client, and show the report. Exits with 3 if the rehearsal fails.
-    #[command(hide = true)]
-    Rehearse(Told),
-    /// Run a failover drill and show its report. Exits with 3 if the drill fails.
-    #[command(hide = true)]
-    RunDrill(DrillArguments),
-    /// Show the report of a failover drill.
-    #[command(hide = true)]
-    Drill {
-        #[command(flatten)]
-        flow: FlowChoice,
-        /// Id of the failover drill.
-        #[arg(default_value = "latest")]
-        id: String,
-    },
-    /// Show which of a flow's two clusters is active, that is, which one clients should use.
-    #[command(hide = true)]
-    Active {
-        #[command(flatten)]
-        flow: FlowChoice,
-        /// Show which cluster the clients of this topic should use. Give the topic's name on the source.
-        #[arg(long)]
-        topic: Option<String>,
-    },
-}
 
 /// An operation that is told something.
 #[derive(clap::Args)]
@@ -136,7 +62,7 @@ pub(super) struct OperationArguments {
     #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
     send_clients_away: String,
     /// Treat the producers as stopped once no record has been written for this long.
-    #[arg(long = "quiet-for", alias = "quiet", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    #[arg(long = "quiet-for", value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
     /// How long a step of the operation may run without progress. After this time, Strait aborts the operation, or skips the step
     /// if clients may already have moved.
@@ -151,10 +77,10 @@ pub(super) struct OperationArguments {
 #[derive(clap::Args)]
 pub(super) struct Moved {
     #[command(flatten)]
-    begun: Begun,
+    pub(super) begun: Begun,
     /// Move only the clients of the source topics that match this pattern, including their consumer groups; can be repeated.
     #[arg(long, value_name = "PATTERN")]
-    topics: Vec<String>,
+    pub(super) topics: Vec<String>,
 }
 
 /// A drill that is asked for.
@@ -174,50 +100,33 @@ pub(super) struct DrillArguments {
     unsent: Option<String>,
 }
 
-pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> Result<(), Failure> {
-    match action {
-        Action::Promote(Moved { begun, topics }) => begun.run(daemon, output, "promote", &topics, None),
-        Action::Failover(Moved { begun, topics }) => begun.run(daemon, output, "failover", &topics, None),
-        Action::Reverse(begun) => begun.run(daemon, output, "reverse", &[], None),
-        Action::Failback { moved, unsent } => {
-            moved.begun.run(daemon, output, "failback", &moved.topics, unsent.as_deref())
-        }
-        Action::Operation { flow, watch } => watch.run(&|| {
-            let operation: WithJson<Operation> =
-                daemon.read_as(&["v1", "flows", flow.last_moved(daemon)?, "operation"])?;
-            output::tell(&summary(&operation));
-            show_steps(output, &operation)
-        }),
-        Action::Approve(told) => told.run(daemon, output, "approve"),
-        Action::Abort(told) => told.run(daemon, output, "abort"),
-        Action::Rehearse(told) => told.rehearse(daemon, output),
-        Action::RunDrill(drill) => drill.run(daemon, output),
-        Action::Drill { flow, id } => {
-            show_report(daemon, output, &["v1", "flows", flow.last_drilled(daemon)?, "drills", &id])
-        }
-        Action::Report { flow, id } => {
-            show_report(daemon, output, &["v1", "flows", flow.last_moved(daemon)?, "reports", &id])
-        }
-        Action::Active { flow, topic } => {
-            let flow = flow.last_moved(daemon)?;
-            let (path, query) = (
-                ["v1", "flows", flow, "active"],
-                topic.iter().map(|topic| ("topic", topic.as_str())).collect(),
-            );
-            let active: WithJson<ActiveSide> = daemon.call_as(&Request { query, ..Request::get(&path) })?;
-            tell_list("the clients of these topics have moved to the other cluster", &active.moved_topics);
-            if active.split_brain_at_ms.is_some() {
-                output::tell(
-                    "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
-                );
-            }
-            print_row(output, &active.json, &["side", "groups_side", "cluster", "bootstrap"])
-        }
+pub(super) fn show_latest(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Failure> {
+    let operation: WithJson<Operation> = daemon.read_as(&["v1", "flows", flow, "operation"])?;
+    output::tell(&summary(&operation));
+    show_steps(output, &operation)
+}
+
+/// Shows the cluster that the clients of a flow, or of one topic, should use.
+pub(super) fn show_active(
+    daemon: &DaemonArguments,
+    output: Output,
+    flow: &str,
+    topic: Option<&String>,
+) -> Result<(), Failure> {
+    let (path, query) =
+        (["v1", "flows", flow, "active"], topic.iter().map(|topic| ("topic", topic.as_str())).collect());
+    let active: WithJson<ActiveSide> = daemon.call_as(&Request { query, ..Request::get(&path) })?;
+    tell_list("the clients of these topics have moved to the other cluster", &active.moved_topics);
+    if active.split_brain_at_ms.is_some() {
+        output::tell(
+            "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
+        );
     }
+    print_row(output, &active.json, &["side", "groups_side", "cluster", "bootstrap"])
 }
 
 /// Text for people, or all of it.
-fn show_report(daemon: &DaemonArguments, output: Output, path: &[&str]) -> Result<(), Failure> {
+pub(super) fn show_report(daemon: &DaemonArguments, output: Output, path: &[&str]) -> Result<(), Failure> {
     if output.is_whole() {
         return print_answer(output, &daemon.read(path)?);
     }
@@ -250,14 +159,7 @@ pub(super) fn summary(Operation { kind, flow, state, waits_for, aborted_because,
 }
 
 impl Told {
-    fn rehearse(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
-        let flow = self.flow.copying(daemon)?;
-        let path = ["v1", "flows", flow, "rehearse"];
-        let drill = self.change.call(daemon, Request { method: "POST", ..Request::get(&path) }, false)?;
-        show_drill(daemon, output, flow, &drill)
-    }
-
-    fn run(&self, daemon: &DaemonArguments, output: Output, verb: &str) -> Result<(), Failure> {
+    pub(super) fn run(&self, daemon: &DaemonArguments, output: Output, verb: &str) -> Result<(), Failure> {
         let path = ["v1", "flows", self.flow.last_moved(daemon)?, "operation", verb];
         let request = Request { method: "POST", ..Request::get(&path) };
         let operation: WithJson<Operation> = parse(&self.change.begin(daemon, request, false)?)?;
@@ -280,15 +182,14 @@ impl Begun {
         }
     }
 
-    fn run(
+    pub(super) fn run(
         &self,
         daemon: &DaemonArguments,
         output: Output,
         verb: &str,
         topics: &[String],
-        unsent: Option<&str>,
     ) -> Result<(), Failure> {
-        let (flow, mut body) = (self.flow_for(daemon, verb)?, self.how.options(unsent));
+        let (flow, mut body) = (self.flow_for(daemon, verb)?, self.how.options(None));
         if !topics.is_empty() {
             body["topics"] = json!(topics);
         }
@@ -358,7 +259,7 @@ fn ms(duration: &Duration) -> u64 {
 }
 
 impl DrillArguments {
-    fn run(mut self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
+    pub(super) fn run(mut self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
         let mode = self.mode.or_else(|| self.begun.flow.take_other_word());
         let mode = mode.as_deref().unwrap_or("rehearse");
         if !DRILL_MODES.contains(&mode) {

@@ -4,32 +4,16 @@ use serde_json::{Value, json};
 
 use crate::command::daemon::answers::failover::{Check, Readiness};
 use crate::command::daemon::answers::parse;
-use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow};
+use crate::command::daemon::{DaemonArguments, Request};
 use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Cause, Failure, output};
-
-#[derive(clap::Args)]
-pub(super) struct Arguments {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    pub(super) flow: String,
-    /// Run the readiness checks now, instead of showing the latest periodic result, which is a few seconds old.
-    #[arg(long)]
-    pub(super) now: bool,
-    #[command(flatten)]
-    pub(super) watch: WatchArguments,
-}
 
 const COLUMNS: Columns =
     Columns { all: &["check", "level", "found", "fix"], table: &["check", "level", "found"] };
 
-pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
-    arguments.watch.run(&|| show_once(daemon, output, arguments))
-}
-
-fn show_once(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
-    let flow = &arguments.flow;
-    let answer = match arguments.now {
+/// With `now`, the checks run first. Their latest periodic result is a few seconds old.
+pub(super) fn show(daemon: &DaemonArguments, output: Output, flow: &str, now: bool) -> Result<(), Failure> {
+    let answer = match now {
         true => daemon.call(&Request {
             method: "POST",
             ..Request::get(&["v1", "flows", flow, "readiness:evaluate"])

@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Subcommand)]
-pub(super) enum Action {
+enum Action {
     /// Skip records, so that they are never copied. By default, skip the one record that blocks the partition.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
@@ -83,7 +83,7 @@ pub(super) enum Action {
 /// Named as for `strait tools group reset`.
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
-pub(super) struct To {
+struct To {
     /// Reset to the oldest record that the source still has.
     #[arg(long)]
     to_earliest: bool,
@@ -108,7 +108,7 @@ pub(crate) fn run(Arguments { shared, action }: &Arguments) -> Result<(), Failur
 }
 
 impl Action {
-    pub(super) fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
+    fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
         match self {
             Self::Recopy { of, yes } => {
                 let of = of.choose(daemon)?;

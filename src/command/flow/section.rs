@@ -4,10 +4,10 @@ use clap::ValueEnum;
 
 use super::choice::FlowChoice;
 use super::filter::PartitionFilter;
-use super::show::{self, Action, FlowArgument};
-use super::{change, gateway, operation, readiness};
+use super::show::{self, List};
+use super::{gateway, operation, readiness};
 use crate::Failure;
-use crate::command::daemon::{DaemonArguments, WatchArguments};
+use crate::command::daemon::{DaemonArguments, Request, show_values};
 use crate::command::kafka::Output;
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -108,51 +108,36 @@ impl Section {
         daemon: &DaemonArguments,
         output: Output,
         flow: &FlowChoice,
-        options: SectionOptions,
-        watch: WatchArguments,
+        options: &SectionOptions,
     ) -> Result<(), Failure> {
-        let SectionOptions { topic, mut state, behind, group, now, changed } = options;
-        let id = || flow.copying(daemon).map(str::to_owned);
-        let of = || id().map(|flow| FlowArgument { flow, watch });
-        let action = match self {
-            Self::Summary | Self::Flows => Action::List { watch },
-            Self::Topics => Action::Topics { of: of()?, state: state.pop() },
-            Self::Partitions => {
-                Action::Describe { of: of()?, filter: PartitionFilter { topic, state, behind } }
-            }
-            Self::Lag => Action::Lag { of: of()?, filter: PartitionFilter { topic, state, behind } },
-            Self::Groups => match group {
-                Some(group) => Action::Group { of: of()?, group },
-                None => Action::Groups(of()?),
-            },
-            Self::Losses => Action::Losses(of()?),
-            Self::TopicConfigs => Action::Configs(of()?),
-            Self::Acls => Action::Acls(of()?),
-            Self::ClientQuotas => Action::ClientQuotas(of()?),
-            Self::ScramUsers => Action::ScramUsers(of()?),
-            Self::Checkpoints => Action::Checkpoints(of()?),
-            Self::Heartbeats => Action::Heartbeats(of()?),
-            Self::Readiness => {
-                return readiness::run(daemon, output, &readiness::Arguments { flow: id()?, now, watch });
-            }
-            Self::Operation => {
-                return operation::run(
-                    daemon,
-                    output,
-                    operation::Action::Operation { flow: flow.clone(), watch },
-                );
-            }
+        let SectionOptions { topic, state, behind, group, now, changed } = options;
+        let id = || flow.copying(daemon);
+        let filter = || PartitionFilter { topic: topic.clone(), state: state.clone(), behind: *behind };
+        let list = |list: List| show::list(daemon, output, id()?, &list);
+        match self {
+            Self::Summary | Self::Flows => show::flows(daemon, output),
+            Self::Topics => list(List::Topics { state: state.first().cloned() }),
+            Self::Partitions => list(List::Partitions(filter())),
+            Self::Lag => list(List::Lag(filter())),
+            Self::Groups => list(group.clone().map_or(List::Groups, List::Group)),
+            Self::Losses => list(List::Losses),
+            Self::TopicConfigs => list(List::TopicConfigs),
+            Self::Acls => list(List::Acls),
+            Self::ClientQuotas => list(List::ClientQuotas),
+            Self::ScramUsers => list(List::ScramUsers),
+            Self::Checkpoints => list(List::Checkpoints),
+            Self::Heartbeats => list(List::Heartbeats),
+            Self::Readiness => readiness::show(daemon, output, id()?, *now),
+            Self::Operation => operation::show_latest(daemon, output, flow.last_moved(daemon)?),
+            // A watch chooses the flow again each time, because the next move may go the other way.
             Self::Active => {
-                let action =
-                    || operation::Action::Active { flow: flow.clone(), topic: topic.first().cloned() };
-                return watch.run(&|| operation::run(daemon, output, action()));
+                operation::show_active(daemon, output, flow.clone().last_moved(daemon)?, topic.first())
             }
-            Self::Gateway => return watch.run(&|| gateway::show(daemon, output, &id()?)),
+            Self::Gateway => gateway::show(daemon, output, id()?),
             Self::Settings => {
-                return watch
-                    .run(&|| change::run(daemon, output, change::Action::Config { flow: id()?, changed }));
+                let answer = daemon.call(&Request::get(&["v1", "flows", id()?, "config"]))?;
+                show_values(output, answer, *changed, "")
             }
-        };
-        show::run(daemon, output, &action)
+        }
     }
 }

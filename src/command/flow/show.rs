@@ -1,93 +1,32 @@
 //! What a running replicator says of its flows.
 
-use clap::Subcommand;
 use serde_json::Value;
 
 use super::filter::{PartitionFilter, STOPPED_AT_LOSS};
 use super::topics;
 use crate::command::daemon::answers::flows::{Flows, ListNotes, Partition, PartitionList, SyncStatus};
 use crate::command::daemon::answers::parse;
-use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
+use crate::command::daemon::{DaemonArguments, Request, show};
 use crate::command::kafka::{Columns, Output};
 use crate::{Cause, Failure};
 
-#[derive(clap::Args)]
-pub(super) struct FlowArgument {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    pub(super) flow: String,
-    #[command(flatten)]
-    pub(super) watch: WatchArguments,
-}
-
-#[derive(Subcommand)]
-pub(super) enum Action {
-    /// List all replication flows.
-    #[command(hide = true)]
-    List {
-        #[command(flatten)]
-        watch: WatchArguments,
-    },
-    /// Show the partitions of a flow and their states.
-    #[command(visible_alias = "status")]
-    #[command(hide = true)]
-    Describe {
-        #[command(flatten)]
-        of: FlowArgument,
-        #[command(flatten)]
-        filter: PartitionFilter,
-    },
-    /// Show the topics of a flow, including those that are not copied, with the reason.
-    #[command(hide = true)]
+/// A table about one flow.
+pub(super) enum List {
+    Partitions(PartitionFilter),
     Topics {
-        #[command(flatten)]
-        of: FlowArgument,
-        /// Show only topics in this state, such as `copied`, or `orphaned` (the source topic is gone, but its copy remains).
-        #[arg(long)]
         state: Option<String>,
     },
-    /// Show the lag of each partition.
-    #[command(hide = true)]
-    Lag {
-        #[command(flatten)]
-        of: FlowArgument,
-        #[command(flatten)]
-        filter: PartitionFilter,
-    },
-    /// Show ranges of source offsets that were not copied, with the reason.
-    #[command(visible_alias = "ledger")]
-    #[command(hide = true)]
-    Losses(FlowArgument),
-    /// Show whether the offsets of each consumer group are synced to the target.
-    #[command(hide = true)]
-    Groups(FlowArgument),
-    /// Show whether each ACL of the copied topics is synced to the target.
-    #[command(hide = true)]
-    Acls(FlowArgument),
-    /// Show topic configs that differ between the source and the target, and why.
-    #[command(hide = true)]
-    Configs(FlowArgument),
-    /// Show whether each user quota and client id quota is synced to the target.
-    #[command(hide = true)]
-    ClientQuotas(FlowArgument),
-    /// Show whether each SCRAM user is synced to the target.
-    #[command(hide = true)]
-    ScramUsers(FlowArgument),
-    /// Show a group's offsets at the source and at the target.
-    #[command(hide = true)]
-    Group {
-        #[command(flatten)]
-        of: FlowArgument,
-        /// The consumer group to show.
-        group: String,
-    },
-    /// Show the consumer group checkpoints in the MirrorMaker 2 checkpoints topic on the target.
-    #[command(hide = true)]
-    Checkpoints(FlowArgument),
-    /// Show the MirrorMaker 2 heartbeats that have reached the target, from this flow and from earlier flows in a replication
-    /// chain.
-    #[command(hide = true)]
-    Heartbeats(FlowArgument),
+    Lag(PartitionFilter),
+    Losses,
+    Groups,
+    Acls,
+    TopicConfigs,
+    ClientQuotas,
+    ScramUsers,
+    /// The offsets of one group.
+    Group(String),
+    Checkpoints,
+    Heartbeats,
 }
 
 const FLOW_COLUMNS: Columns = Columns {
@@ -157,61 +96,34 @@ const CHECKPOINT_COLUMNS: Columns = Columns {
 };
 const HEARTBEAT_COLUMNS: Columns = Columns::few(&["topic", "source", "target", "at_ms"]);
 
-pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
-    action.watch().run(&|| show_once(daemon, output, action))
+pub(super) fn flows(daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
+    let answer = daemon.read(&["v1", "flows"])?;
+    let answer = if output == Output::Table { with_next_steps(answer)? } else { answer };
+    show(output, &answer, "flows", &FLOW_COLUMNS)
 }
 
-impl Action {
-    fn watch(&self) -> &WatchArguments {
-        match self {
-            Self::List { watch } => watch,
-            Self::Describe { of, .. }
-            | Self::Lag { of, .. }
-            | Self::Group { of, .. }
-            | Self::Topics { of, .. } => &of.watch,
-            Self::Losses(of)
-            | Self::Groups(of)
-            | Self::Acls(of)
-            | Self::Configs(of)
-            | Self::ClientQuotas(of)
-            | Self::ScramUsers(of)
-            | Self::Checkpoints(of)
-            | Self::Heartbeats(of) => &of.watch,
-        }
-    }
-}
-
-fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
-    let read = |of: &FlowArgument, part: &str| daemon.read(&["v1", "flows", &of.flow, part]);
-    let (answer, rows, columns) = match action {
-        Action::List { .. } => (daemon.read(&["v1", "flows"])?, "flows", &FLOW_COLUMNS),
-        Action::Describe { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &PARTITION_COLUMNS),
-        Action::Topics { of, state: None } => (topics::merged(read(of, "topics")?), "topics", &TOPIC_COLUMNS),
-        Action::Topics { of, state: Some(state) } => {
-            let path = ["v1", "flows", &of.flow, "topics"];
-            let answer =
-                daemon.call(&Request { query: vec![("state", state.as_str())], ..Request::get(&path) })?;
+pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &List) -> Result<(), Failure> {
+    let read = |part: &str| daemon.read(&["v1", "flows", flow, part]);
+    let ask = |part: &str| daemon.ask(&["v1", "flows", flow, part], None);
+    let (answer, rows, columns) = match list {
+        List::Partitions(filter) => (filter.read(daemon, flow)?, "partitions", &PARTITION_COLUMNS),
+        List::Topics { state } => {
+            let query = Vec::from_iter(state.iter().map(|state| ("state", state.as_str())));
+            let answer = daemon.call(&Request { query, ..Request::get(&["v1", "flows", flow, "topics"]) })?;
             (topics::merged(answer.body), "topics", &TOPIC_COLUMNS)
         }
-        Action::Lag { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &LAG_COLUMNS),
-        Action::Losses(of) => (read(of, "ledger")?, "ledger", &LOSS_COLUMNS),
-        Action::Groups(of) => (read(of, "groups")?, "groups", &GROUP_COLUMNS),
-        Action::Acls(of) => (read(of, "acls")?, "acls", &ACL_COLUMNS),
-        Action::Configs(of) => (read(of, "configs")?, "configs", &CONFIG_COLUMNS),
-        Action::ClientQuotas(of) => (read(of, "client-quotas")?, "client_quotas", &QUOTA_COLUMNS),
-        Action::ScramUsers(of) => (read(of, "scram-users")?, "scram_users", &USER_COLUMNS),
-        Action::Group { of, group } => {
-            let answer = daemon.read(&["v1", "flows", &of.flow, "groups", group])?;
-            (answer, "partitions", &PLACE_COLUMNS)
+        List::Lag(filter) => (filter.read(daemon, flow)?, "partitions", &LAG_COLUMNS),
+        List::Losses => (read("ledger")?, "ledger", &LOSS_COLUMNS),
+        List::Groups => (read("groups")?, "groups", &GROUP_COLUMNS),
+        List::Acls => (read("acls")?, "acls", &ACL_COLUMNS),
+        List::TopicConfigs => (read("configs")?, "configs", &CONFIG_COLUMNS),
+        List::ClientQuotas => (read("client-quotas")?, "client_quotas", &QUOTA_COLUMNS),
+        List::ScramUsers => (read("scram-users")?, "scram_users", &USER_COLUMNS),
+        List::Group(group) => {
+            (daemon.read(&["v1", "flows", flow, "groups", group])?, "partitions", &PLACE_COLUMNS)
         }
-        Action::Checkpoints(of) => {
-            let answer = daemon.ask(&["v1", "flows", &of.flow, "checkpoints"], None)?;
-            (answer, "checkpoints", &CHECKPOINT_COLUMNS)
-        }
-        Action::Heartbeats(of) => {
-            let answer = daemon.ask(&["v1", "flows", &of.flow, "heartbeats"], None)?;
-            (answer, "heartbeats", &HEARTBEAT_COLUMNS)
-        }
+        List::Checkpoints => (ask("checkpoints")?, "checkpoints", &CHECKPOINT_COLUMNS),
+        List::Heartbeats => (ask("heartbeats")?, "heartbeats", &HEARTBEAT_COLUMNS),
     };
     let ListNotes { sync, error } = parse(&answer)?;
     if let Some(SyncStatus { state: Some(state), reason: Some(reason) }) = sync
@@ -226,22 +138,17 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
         }
         crate::output::tell(&error);
     }
-    if let Action::Losses(of) = action
-        && !topics::are_all_running(&parse(&read(of, "topics")?)?)
-        && tell_pending_losses(&parse(&read(of, "partitions")?)?)
+    if matches!(list, List::Losses)
+        && !topics::are_all_running(&parse(&read("topics")?)?)
+        && tell_pending_losses(&parse(&read("partitions")?)?)
         && matches!(output, Output::Table | Output::Wide)
         && answer[rows].as_array().is_some_and(Vec::is_empty)
     {
         return Ok(());
     }
-    let answer = if matches!(action, Action::List { .. }) && output == Output::Table {
-        with_next_steps(answer)?
-    } else {
-        answer
-    };
     show(output, &answer, rows, columns)?;
-    if let Action::Describe { of, .. } = action {
-        topics::tell_not_copied(&of.flow, &parse(&read(of, "topics")?)?);
+    if matches!(list, List::Partitions(_)) {
+        topics::tell_not_copied(flow, &parse(&read("topics")?)?);
     }
     Ok(())
 }

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use super::changed::Changed;
 use super::effect::Effect;
-use super::limit::{self, LimitArguments, Schedule, rate};
+use super::limit::{self, Schedule, rate};
 use super::settings::{body, key, setting, wrong_setting};
 use super::topic_settings;
 use crate::Failure;
@@ -61,7 +61,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, mut arguments: Argum
         (true, false, None, None) => arguments.change_settings(daemon, output),
         (false, true, None, None) => {
             let Arguments { of, limit, topic, schedule, .. } = arguments;
-            limit::run(daemon, output, &LimitArguments { of, limit, topic, schedule })
+            limit::set(daemon, output, &of, topic.as_deref(), limit, &schedule)
         }
         (false, false, Some(topic), None) => arguments.select(daemon, output, topic, "add"),
         (false, false, None, Some(topic)) => arguments.select(daemon, output, topic, "remove"),

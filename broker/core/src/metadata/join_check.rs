@@ -231,7 +231,7 @@ impl Applicant {
                 "use the directory in that broker's log.dirs as the data folder, or use an empty folder"
             }
             FolderOrigin::SingleNode => {
-                "export this node with `strait cluster export`, and start the controllers from the export with `strait metadata restore`"
+                "export this node with `strait tools cluster export`, and start the controllers from the export with `strait tools metadata restore`"
             }
         };
         Some(Finding::error(

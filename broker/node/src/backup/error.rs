@@ -64,7 +64,7 @@ pub enum BackupError {
     NoSingleNode(PathBuf),
     #[error("failed to export the broker's metadata: {0}")]
     Export(Box<dyn std::error::Error + Send + Sync>),
-    #[error("no backup generation in {} covers the requested offset or time: run `strait metadata show generations` to list them", .0.display())]
+    #[error("no backup generation in {} covers the requested offset or time: run `strait tools metadata show generations` to list them", .0.display())]
     NotCovered(PathBuf),
     #[error("{} is encrypted: give its passphrase with --passphrase-file", .0.display())]
     NoPassphrase(PathBuf),

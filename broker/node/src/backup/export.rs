@@ -1,4 +1,4 @@
-//! `strait cluster export`: the metadata of a stopped single node becomes a backup, from which Kafka's controllers are restored.
+//! `strait tools cluster export`: the metadata of a stopped single node becomes a backup, from which Kafka's controllers are restored.
 
 use std::error::Error;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! `strait metadata backup`: begins a generation, and appends what the controllers commit.
+//! `strait tools metadata backup`: begins a generation, and appends what the controllers commit.
 
 use std::path::Path;
 use std::pin::Pin;

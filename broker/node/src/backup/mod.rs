@@ -1,4 +1,4 @@
-//! Backups of the metadata of an Apache Kafka cluster: `strait metadata`.
+//! Backups of the metadata of an Apache Kafka cluster: `strait tools metadata`.
 //!
 //! A backup folder has generations. Each is a folder with a snapshot, the committed log after it, and a manifest.
 

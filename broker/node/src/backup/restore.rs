@@ -1,4 +1,4 @@
-//! `strait metadata restore`: writes the snapshot from which one of Kafka's controllers starts.
+//! `strait tools metadata restore`: writes the snapshot from which one of Kafka's controllers starts.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! `strait metadata show`: the metadata of a backup or a running cluster as rows, without secrets.
+//! `strait tools metadata show`: the metadata of a backup or a running cluster as rows, without secrets.
 
 use std::time::{Duration, UNIX_EPOCH};
 

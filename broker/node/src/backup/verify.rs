@@ -1,4 +1,4 @@
-//! `strait metadata verify`: the first three levels for every generation, the last two for the newest.
+//! `strait tools metadata verify`: the first three levels for every generation, the last two for the newest.
 
 use std::path::Path;
 

@@ -47,7 +47,7 @@ pub enum DataFolderError {
     Joined { path: PathBuf },
     #[error(
         "{} belongs to a single-node broker, and the cluster does not know that broker's topics. The folder was not changed. To use \
-         --join, start with an empty data folder, or start the controllers from the output of `strait cluster export`", path.display()
+         --join, start with an empty data folder, or start the controllers from the output of `strait tools cluster export`", path.display()
     )]
     SingleNode { path: PathBuf },
     #[error("{}: {source}", path.display())]
