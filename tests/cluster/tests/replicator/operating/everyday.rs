@@ -105,7 +105,7 @@ fn the_log_level_changes_for_a_while_and_the_bundle_has_no_secret() {
     let site = Site::running("scram_passwords = { alice = \"password-canary\" }");
     site.expect("tools log-level dbug", 2, &["error, warn, info, debug"]);
     site.expect("tools log-level debug --dry-run", 0, &[]);
-    assert!(site.json("log-level")["filter"] == "info" && !site.log().contains("DEBUG"));
+    assert!(site.json("tools log-level")["filter"] == "info" && !site.log().contains("DEBUG"));
     site.expect("tools log-level debug", 0, &[]);
     site.expect("flow restart east--west", 0, &[]);
     until("a debug line", || {
