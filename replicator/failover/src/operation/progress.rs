@@ -320,7 +320,8 @@ impl Operation {
         };
         // What was begun and did not end may have changed something.
         let has_changed = if begun.ended_at_ms.is_some() { begun.has_changed } else { was_so };
-        !begun.is_undone && !was_closed && has_changed
+        // A hook may have stopped the producers, even if closing their side changed no ACL.
+        !begun.is_undone && !was_closed && (has_changed || undo.opens().is_some())
     }
 
     pub(crate) fn has_finished(&self, step: Step) -> bool {

@@ -143,16 +143,20 @@ fn the_other_side_is_open_in_the_end() {
 }
 
 #[test]
-fn an_abort_leaves_the_old_side_active_even_if_closing_it_changed_nothing() {
-    for (kind, close) in
-        [(OperationKind::Promote, Step::CloseSource), (OperationKind::Failback, Step::CloseTarget)]
-    {
+fn an_abort_opens_the_old_side_even_if_closing_it_changed_nothing() {
+    for (kind, close, open) in [
+        (OperationKind::Promote, Step::CloseSource, Step::OpenSource),
+        (OperationKind::Failover, Step::CloseSource, Step::OpenSource),
+        (OperationKind::Failback, Step::CloseTarget, Step::OpenTarget),
+    ] {
         let mut operation = operation(kind);
         operation.begin(close, NOW);
         operation.finish(String::new(), false, NOW);
         assert!(!operation.is_open(kind.leaves()));
         operation.abort("a test".to_owned(), NOW).expect("it can be aborted");
-        assert!(operation.is_open(kind.leaves()), "{kind:?}");
+        assert_eq!(kept(&operation).next(), Next::Undo(open, 0), "{kind:?}");
+        operation.undone(0, NOW);
+        assert!(operation.state.has_ended() && operation.is_open(kind.leaves()), "{kind:?}");
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Deadline, Next, Operation, Side, Step};
+use strait_failover::operation::{Deadline, Next, Operation, Side, Step, StepRecord};
 use strait_failover::report::Findings;
 
 use strait_replicator_flow::clock::unix_ms;
@@ -188,11 +188,16 @@ impl Runner {
     }
 
     async fn undo(&mut self, lease: &Lease, step: Step, place: usize) -> Result<(), Stopped> {
-        match self.attempt(lease, step).await? {
-            Attempts::Done(_) => {
-                self.call_hooks(step).await?;
-                self.operation.undone(place, unix_ms());
-            }
+        let is_unchanged = |begun: &StepRecord| begun.ended_at_ms.is_some() && !begun.has_changed;
+        // Only the hooks have to hear of it then, so it does not matter whether the cluster answers.
+        let attempts = match self.operation.steps.get(place).is_some_and(is_unchanged) {
+            true => Attempts::Done(Done { found: String::new(), has_changed: false }),
+            false => self.attempt(lease, step).await?,
+        };
+        // Strait keeps trying to open a side that it has given up on here, and calls no hook then.
+        self.call_hooks(step).await?;
+        match attempts {
+            Attempts::Done(_) => self.operation.undone(place, unix_ms()),
             Attempts::Over(reason) | Attempts::AbortAsked(reason) => {
                 warn!(
                     flow = self.operation.flow,
