@@ -25,7 +25,7 @@ fn the_way_back_leaves_an_original_as_it_is() -> Result<()> {
     let mut strait = Strait::start(world.folder(), &plan)?;
     wait_for_orders(&mut strait, &west, 10)?;
     let retention = admin::configs(&east, "orders")?.remove("retention.ms");
-    admin::configure(&west, "orders", &[("retention.ms", "3600000")])?;
+    admin::configure(&west, "orders", &[("retention.ms", "31536000000")])?;
     strait.operate(FLOW, "promote", &json!({ "send_clients_away": "never", "force": true }))?;
 
     admin::widen(&west, "orders", 3)?;
