@@ -152,7 +152,7 @@ impl ConfigRules {
     }
 
     /// A pattern that can't be decided excludes: leaving a setting alone is the harmless side.
-    pub(super) fn is_excluded(&self, name: &str) -> bool {
+    pub fn is_excluded(&self, name: &str) -> bool {
         self.exclude.iter().any(|pattern| pattern.is_match(name).unwrap_or(true))
     }
 }

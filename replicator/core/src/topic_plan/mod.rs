@@ -21,7 +21,7 @@ pub use drift::{ConfigDrift, DriftKind};
 pub use refusals::{Attempt, Trial, UnmadeChanges, Verdict};
 pub use replicas::{internal_replicas, remote_replicas};
 pub use request_limit::RequestLimit;
-pub use survival::{BrokerDefaults, RemoteConfigs};
+pub use survival::{BrokerDefaults, RemoteConfigs, SURVIVAL_CONFIGS, ShorterRetention};
 
 /// A topic's setting as a cluster describes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

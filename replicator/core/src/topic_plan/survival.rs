@@ -13,6 +13,39 @@ const CLEANUP_POLICY: &str = "cleanup.policy";
 const DELETION_LIMITS: [&str; 2] = ["retention.ms", "retention.bytes"];
 /// Limits that apply if the topic's policy includes `compact`.
 const COMPACTION_LIMITS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.ms"];
+/// All configs that decide whether records survive.
+pub const SURVIVAL_CONFIGS: [&str; 5] =
+    [CLEANUP_POLICY, DELETION_LIMITS[0], DELETION_LIMITS[1], COMPACTION_LIMITS[0], COMPACTION_LIMITS[1]];
+
+/// A config by which one topic removes records that another one keeps.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShorterRetention {
+    pub config: &'static str,
+    /// The effective value at the topic that keeps the records.
+    pub longer: String,
+    pub shorter: String,
+}
+
+impl ShorterRetention {
+    /// The configs by which `other` removes records that `keeping` keeps. A limit counts only if both policies use it.
+    pub fn between(keeping: &[ConfigEntry], other: &[ConfigEntry]) -> Vec<Self> {
+        let policies = [keeping, other].map(CleanupPolicy::of);
+        let used = SURVIVAL_CONFIGS.into_iter().filter(|name| policies.iter().all(|one| one.uses(name)));
+        used.filter_map(|config| {
+            let (longer, shorter) = (value_of(keeping, config)?, value_of(other, config)?);
+            loses_records(config, longer, shorter).then(|| Self {
+                config,
+                longer: longer.to_owned(),
+                shorter: shorter.to_owned(),
+            })
+        })
+        .collect()
+    }
+}
+
+fn value_of<'a>(configs: &'a [ConfigEntry], name: &str) -> Option<&'a str> {
+    configs.iter().find(|entry| entry.name == name)?.value.as_deref()
+}
 
 /// The values that topics of a cluster inherit from its brokers, as far as the configs of its topics have revealed them.
 /// Reading the brokers' own configs would need a permission on the cluster.
@@ -44,9 +77,7 @@ impl ConfigRules {
     /// Returns the configs of a source topic as the plan is to see them: an inherited value counts as set on the topic if
     /// the remote topic would otherwise lose records that the source keeps.
     pub fn protecting_records(&self, source: &[ConfigEntry], remote: RemoteConfigs<'_>) -> Vec<ConfigEntry> {
-        let policy = source.iter().find(|entry| entry.name == CLEANUP_POLICY);
-        let policy =
-            CleanupPolicy::parse(policy.and_then(|entry| entry.value.as_deref()).unwrap_or("delete"));
+        let policy = CleanupPolicy::of(source);
         let protect = |entry: &ConfigEntry| {
             let is_inherited = matches!(entry.origin, ConfigOrigin::Default | ConfigOrigin::StaticBroker);
             let origin = if !is_inherited || !decides_survival(&entry.name) {
@@ -62,6 +93,22 @@ impl ConfigRules {
             ConfigEntry { origin, ..entry.clone() }
         };
         source.iter().map(protect).collect()
+    }
+
+    /// The configs of a remote topic that a flow would change, so that the topic removes records which it keeps now.
+    pub fn shortened(
+        &self,
+        source: &[ConfigEntry],
+        remote: &[ConfigEntry],
+        set_by_flow: &BTreeSet<String>,
+    ) -> Vec<ShorterRetention> {
+        let (changes, mut found) =
+            (self.changes(source, remote, set_by_flow), ShorterRetention::between(remote, source));
+        found.retain(|one| {
+            changes.contains_key(one.config)
+                || set_by_flow.contains(one.config) && !self.is_excluded(one.config)
+        });
+        found
     }
 
     fn must_be_set(&self, source: &ConfigEntry, remote: RemoteConfigs<'_>) -> bool {
@@ -95,6 +142,10 @@ struct CleanupPolicy {
 }
 
 impl CleanupPolicy {
+    fn of(configs: &[ConfigEntry]) -> Self {
+        Self::parse(value_of(configs, CLEANUP_POLICY).unwrap_or("delete"))
+    }
+
     fn parse(list: &str) -> Self {
         let has = |wanted: &str| list.split(',').any(|policy| policy.trim() == wanted);
         Self { deletes: has("delete"), compacts: has("compact") }
@@ -109,7 +160,7 @@ impl CleanupPolicy {
 }
 
 fn decides_survival(name: &str) -> bool {
-    CleanupPolicy { deletes: true, compacts: true }.uses(name)
+    SURVIVAL_CONFIGS.contains(&name)
 }
 
 /// Whether a topic with the target's value removes records that one with the source's value keeps.
@@ -182,6 +233,50 @@ mod tests {
                     change(&[entry(name, source, at_source)], entry(name, target, at_target), false, None);
                 assert_eq!(found.as_deref(), expected, "{name}: {source} and {target}");
             }
+        }
+    }
+
+    #[test]
+    fn a_retention_is_shorter_if_any_config_in_use_removes_more() {
+        let configs =
+            |policy, name, value| [entry(CLEANUP_POLICY, policy, Topic), entry(name, value, BuiltIn)];
+        for (policies, name, values, expected) in [
+            (["delete", "delete"], RETENTION, ["30", "7"], Some(RETENTION)),
+            (["delete", "delete"], RETENTION, ["-1", "7"], Some(RETENTION)),
+            (["delete", "delete"], RETENTION, ["7", "-1"], None),
+            (["delete", "delete"], "retention.bytes", ["-1", "9"], Some("retention.bytes")),
+            (["delete", "delete"], "delete.retention.ms", ["30", "7"], None),
+            (["compact", "compact"], "delete.retention.ms", ["30", "7"], Some("delete.retention.ms")),
+            (["compact", "compact"], "min.compaction.lag.ms", ["30", "0"], Some("min.compaction.lag.ms")),
+            (["compact", "compact"], RETENTION, ["30", "7"], None),
+            (["compact,delete", "compact"], RETENTION, ["30", "7"], None),
+            (["compact", "delete"], RETENTION, ["7", "7"], Some(CLEANUP_POLICY)),
+            (["delete", "compact,delete"], RETENTION, ["7", "7"], Some(CLEANUP_POLICY)),
+        ] {
+            let [keeping, other] = [0, 1].map(|side| configs(policies[side], name, values[side]));
+            let found =
+                Vec::from_iter(ShorterRetention::between(&keeping, &other).iter().map(|one| one.config));
+            assert_eq!(found, Vec::from_iter(expected), "{policies:?}, {name}: {values:?}");
+        }
+    }
+
+    #[test]
+    fn a_flow_shortens_only_a_retention_that_it_writes() {
+        for (origin, is_ours, exclude, is_shortened) in [
+            (Topic, false, "other", true),
+            (Topic, true, RETENTION, false),
+            (BuiltIn, false, "other", false),
+            (StaticBroker, false, "other", false),
+            (StaticBroker, true, "other", true),
+        ] {
+            let rules = ConfigRules::new(&[exclude.to_owned()], DefaultsFrom::Target).expect("a pattern");
+            let set_by_flow = BTreeSet::from_iter(is_ours.then(|| RETENTION.to_owned()));
+            let found = rules.shortened(
+                &[entry(RETENTION, "7", origin)],
+                &[entry(RETENTION, "30", Topic)],
+                &set_by_flow,
+            );
+            assert_eq!(!found.is_empty(), is_shortened, "{origin:?}, {is_ours}, {exclude}");
         }
     }
 

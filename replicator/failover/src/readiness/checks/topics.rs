@@ -141,10 +141,4 @@ impl Retention {
         let number = |text: Option<&str>| text.and_then(|text| text.parse().ok());
         Self { ms: number(ms), bytes: number(bytes) }
     }
-
-    /// Whether time may remove the records of a remote topic with this retention before those of its `source` topic.
-    pub fn may_expire_before(self, source: Self) -> bool {
-        let is_endless = self.ms.is_some_and(|ms| ms < 0);
-        !is_endless && (self.ms.zip(source.ms).is_none() || is_shorter(source.ms, self.ms))
-    }
 }

@@ -15,7 +15,6 @@ use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, counted, unchanged};
 use super::progress::{Leg, Offsets, Place, named};
-use super::retention;
 use super::steps::Steps;
 use crate::failover::verification::Verifications;
 
@@ -158,9 +157,6 @@ impl Steps {
             findings.partitions.is_empty()
                 || findings.partitions.binary_search_by(|one| one.topic.cmp(topic)).is_ok()
         });
-        if direction == Direction::Forward && !topics.is_empty() {
-            retention::note_shorter(&leg, Vec::from_iter(topics.iter().cloned()), findings).await;
-        }
         // The comparison reads the positions itself.
         let flow = leg.flow.clone();
         drop(leg);

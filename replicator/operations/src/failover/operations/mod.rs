@@ -85,7 +85,7 @@ mod repair;
 mod request;
 // Where a flow continues after it has rested.
 mod resumption;
-// Remote topics that may expire records sooner.
+// Moves that would shorten a retention.
 mod retention;
 // What was copied to the source of a resting flow.
 mod returned_ranges;

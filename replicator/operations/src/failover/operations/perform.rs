@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step, Unsent};
 use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
@@ -81,11 +81,21 @@ impl Steps {
             Step::ReleaseGateways => Box::pin(gateway()?.release()).await,
             Step::CountUnsent => {
                 Box::pin(GatewaySteps::new(self, Side::Source)?.clear_old_cluster()).await?;
+                if operation.kind == OperationKind::Reverse || !operation.reverse_ran {
+                    Box::pin(self.check_reverse_keeps_retention(findings)).await?;
+                }
                 unsent::count(self, findings).await
             }
-            Step::SettleUnsent => settle::settle(self, findings).await,
+            Step::SettleUnsent => {
+                // A replay runs a flow towards the active side, which also syncs the configs.
+                if operation.options.unsent == Unsent::Replay {
+                    Box::pin(self.check_retention(findings)).await?;
+                }
+                settle::settle(self, findings).await
+            }
         }?;
         if operation.closes_after(step) {
+            Box::pin(self.check_retention(findings)).await?;
             // The closing step repeats whatever fails here, and reports the error.
             let prepared = async {
                 tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))

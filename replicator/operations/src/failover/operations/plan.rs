@@ -191,6 +191,9 @@ impl FailoverOperations {
             }
         }
         warnings.extend(deleted);
+        if refused.is_none() {
+            warnings.extend(self.preview_retention(&scoped).await.warnings);
+        }
         if refused.is_none() && asked.kind.leaves() == Side::Target && !self.is_copied_back(&known) {
             warnings.extend(self.warning_of_new_cluster(&scoped, &known).await);
         }

@@ -18,6 +18,7 @@ use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
 use super::progress::remote_names;
+use super::retention::Comparison;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
 use super::waiting::last_finished;
@@ -374,6 +375,9 @@ impl FailoverOperations {
         let admission = self.admission(flow, &scoped, &reverse, copied).await?;
         let unsent =
             admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow, &self.context))?;
+        if let Some(refusal) = self.preview_retention(&scoped).await.refusal {
+            return Err(OperationError::Undecided(refusal));
+        }
         if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
             self.check_readiness(&judged, asked.is_drill).await?;
         }
@@ -402,6 +406,14 @@ impl FailoverOperations {
             topics: scoped.topics,
             ..Operation::new(&id, asked.kind, Options { unsent, ..asked.options }, now_ms)
         })
+    }
+
+    /// Finds nothing unless the operation is a planned move.
+    pub(super) async fn preview_retention(&self, scoped: &Operation) -> Comparison {
+        if scoped.is_emergency() || scoped.kind == OperationKind::Reverse {
+            return Comparison::default();
+        }
+        Steps::new(self.context.clone(), scoped).preview_retention().await
     }
 
     async fn admission(

@@ -27,7 +27,7 @@ pub(super) fn pass(pair: &Pair, to: &str, options: &str) -> Result<()> {
     Ok(())
 }
 
-fn refuse(pair: &Pair, to: &str, reason: &str) -> Result<()> {
+pub(super) fn refuse(pair: &Pair, to: &str, reason: &str) -> Result<()> {
     let (code, printed) = run_move(pair, &format!("--to {to}"))?;
     ensure!(code == Some(5) && printed.contains(reason), "{code:?}: {printed}");
     Ok(())
