@@ -249,13 +249,13 @@ async fn get_failover_operation(
 
 /// Approves an operation that somebody else asked for
 ///
-/// Flows with `operations_need_approval` wait for it.
+/// Flows with `operations_need_approval` wait for it. Strait repeats all checks of the request, and the operation keeps waiting if one fails.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/operation/approve", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The operation begins.", body = Operation),
-        (status = 409, description = "No operation is waiting for an approval, or the caller is the one who requested it."),
+        (status = 409, description = "No operation is waiting for an approval, the caller is the one who requested it, or it can no longer begin."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]

@@ -68,6 +68,9 @@ pub struct Operation {
     /// The topics that it moves, by their names at the source; empty if it moves the whole flow.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub topics: BTreeSet<String>,
+    /// The patterns by which the request has named them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub topic_patterns: Vec<String>,
     /// Other topics that were at the target before.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub already_moved: BTreeSet<String>,
@@ -146,6 +149,7 @@ impl Operation {
             flow: flow.to_owned(),
             options,
             topics: BTreeSet::new(),
+            topic_patterns: Vec::new(),
             already_moved: BTreeSet::new(),
             already_returned: None,
             supersedes: None,

@@ -15,6 +15,7 @@ use tracing::info;
 use super::outcome::NotDone;
 use super::plan::LISTING_LIMIT;
 use super::progress::Leg;
+use super::request::Occasion;
 use super::steps::Steps;
 use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
@@ -61,6 +62,31 @@ impl FailoverOperations {
         let Chosen { flow, asked, refusal } = Box::pin(self.choose(flow, asked)).await?;
         let plan = self.plan(&flow, &asked).await?;
         Ok(Plan { refused: plan.refused.or(refusal.map(|refusal| refusal.to_string())), ..plan })
+    }
+
+    /// Fails unless a move to the same cluster would still choose this operation of `flow`, and has no objection to it.
+    pub(super) async fn check_same_choice(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
+        let (Flow { source, target, .. }, Asked { kind, options, topics, author, .. }) =
+            (self.flow(flow)?, asked.clone());
+        let (from, to) = if kind == OperationKind::Failback { (target, source) } else { (source, target) };
+        let again = AskedMove { to, accepts_loss: kind == OperationKind::Failover, options, topics, author };
+        let chosen = Box::pin(self.choose(flow, again)).await?;
+        if chosen.flow == flow && chosen.asked.kind == kind {
+            return chosen.refusal.map_or(Ok(()), Err);
+        }
+        Err(match (kind, chosen.asked.kind, chosen.refusal) {
+            (_, OperationKind::Failover, Some(loss)) => loss,
+            (OperationKind::Failover, OperationKind::Promote | OperationKind::Failback, _) => {
+                OperationError::Undecided(format!(
+                    "{from} answers again, so a planned move would lose nothing"
+                ))
+            }
+            (_, other, _) => OperationError::Undecided(format!(
+                "the move would now be a {} of {}",
+                other.as_str(),
+                chosen.flow
+            )),
+        })
     }
 
     async fn choose(&self, flow: &str, asked: AskedMove) -> Result<Chosen, OperationError> {
@@ -248,7 +274,8 @@ impl FailoverOperations {
         // Another daemon may have been faster.
         if self.stored(&id).is_some_and(|stored| stored.id == last.id) {
             // The approval of the move covers this.
-            let operation = self.prepare(flow, &asked, &copied).await.map_err(NotDone::not_yet)?;
+            let operation =
+                self.prepare(flow, &asked, &copied, Occasion::Request).await.map_err(NotDone::not_yet)?;
             self.begin(flow, operation).await.map_err(NotDone::not_yet)?;
             info!(
                 flow = id,

@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::deleted_topics;
-use super::request::{Asked, OperationError};
+use super::request::{Asked, Occasion, OperationError};
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
 use super::waiting::{Waiting, last_count};
@@ -142,7 +142,7 @@ impl FailoverOperations {
         let (known, _) = self.flow_for(flow, asked).await?;
         asked.check_options()?;
         let copied = self.copied_topics(&known).await?;
-        let (operation, refused) = match self.prepare(&known, asked, &copied).await {
+        let (operation, refused) = match self.prepare(&known, asked, &copied, Occasion::Request).await {
             Ok(operation) => (Some(operation), None),
             Err(error @ OperationError::Option { .. }) => return Err(error),
             Err(error) => (None, Some(error.to_string())),

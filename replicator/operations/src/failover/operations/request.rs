@@ -48,6 +48,22 @@ pub struct Asked {
     pub author: Author,
 }
 
+/// When the checks of an operation are made.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Occasion {
+    Request,
+    /// The operation is stored already, and its request may be hours old.
+    Approval,
+}
+
+/// An operation that may begin.
+struct Checked {
+    flow: Flow,
+    /// Set if that flow is a way back which has yet to be stored.
+    derived: Option<DerivedFlow>,
+    operation: Operation,
+}
+
 /// Why nothing was begun, approved or aborted.
 #[derive(Debug, thiserror::Error)]
 pub enum OperationError {
@@ -171,20 +187,10 @@ impl FailoverOperations {
     /// Begins an operation, or stores it until somebody approves it.
     pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
         asked.check_options()?;
-        let (known, derived) = self.flow_for(flow, &asked).await?;
-        self.context.control.read_documents_at(&known.target, flow).await?;
-        let copied = self.copied_topics(&known).await?;
-        let mut operation = Box::pin(self.prepare(&known, &asked, &copied)).await?;
-        if derived.is_some() {
-            let control = &self.context.control;
-            operation.flow_ran = self.context.applied_flow(flow).is_some_and(|earlier| !earlier.paused);
-            control
-                .change_role(&known.target, &known, |role| {
-                    (role.is_held, role.derived) = (true, derived);
-                    role.set_split(&TopicSet::NONE);
-                })
-                .await?;
-            control.adopt_derived(&known).await?;
+        let Checked { flow: known, derived, mut operation } =
+            Box::pin(self.check(flow, &asked, Occasion::Request)).await?;
+        if let Some(derived) = derived {
+            operation.flow_ran = self.store_way_back(&known, derived).await?;
         }
         let reverse = self.context.applied_flow(&known.reversed().id());
         if known.operations_need_approval || reverse.is_some_and(|reverse| reverse.operations_need_approval) {
@@ -197,23 +203,80 @@ impl FailoverOperations {
         self.begin(&known, operation).await
     }
 
-    /// Lets an operation begin that somebody else asked for.
+    /// Lets an operation begin that somebody else asked for, if the same request would be accepted now. Otherwise it keeps waiting.
     pub async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
-        let flow = &self.flow_of_current(flow);
-        let (known, author) = (self.flow(flow)?, &how.author.name);
+        let (flow, author) = (&self.flow_of_current(flow), &how.author.name);
+        self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
-        let operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
-        if operation.state != OperationState::AwaitingApproval {
+        let requested = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
+        if requested.state != OperationState::AwaitingApproval {
             return Err(OperationError::NotAwaited);
         }
-        if operation.requested_by == *author {
+        if requested.requested_by == *author {
             return Err(OperationError::OwnApproval(author.clone()));
         }
-        if how.dry_run {
-            return Ok(operation);
+        let checked = Box::pin(self.check_again(&requested)).await.map_err(|error| match error {
+            OperationError::Control(_) | OperationError::Target(_) | OperationError::UnknownSide(_) => error,
+            refusal => OperationError::Undecided(format!(
+                "the {} can no longer begin as it was requested: {refusal}. It keeps waiting; to request something else, first run \
+                 `strait failover abort {flow}`",
+                requested.kind.as_str()
+            )),
+        });
+        let Checked { flow: known, derived, mut operation } = checked?;
+        // The checks take time, in which somebody may have approved or aborted it.
+        self.context.control.read_documents(flow).await?;
+        if self.latest(flow).as_ref() != Some(&requested) {
+            return Err(OperationError::NotAwaited);
         }
-        let approved_by = Some(author.clone());
-        self.begin(&known, Operation { state: OperationState::Running, approved_by, ..operation }).await
+        if how.dry_run {
+            return Ok(requested);
+        }
+        if let Some(derived) = derived {
+            // The request may have held that flow already.
+            operation.flow_ran = self.store_way_back(&known, derived).await? || requested.flow_ran;
+        }
+        let (Operation { id, started_at_ms, .. }, approved_by) = (requested, Some(author.clone()));
+        self.begin(&known, Operation { id, started_at_ms, approved_by, ..operation }).await
+    }
+
+    /// Makes all checks of a request, and changes nothing.
+    async fn check(&self, flow: &str, asked: &Asked, occasion: Occasion) -> Result<Checked, OperationError> {
+        let (known, derived) = self.flow_for(flow, asked).await?;
+        self.context.control.read_documents_at(&known.target, flow).await?;
+        let copied = self.copied_topics(&known).await?;
+        let operation = Box::pin(self.prepare(&known, asked, &copied, occasion)).await?;
+        Ok(Checked { flow: known, derived, operation })
+    }
+
+    /// Repeats the request for an operation that awaits its approval. It must still lead to what the approver has seen.
+    async fn check_again(&self, requested: &Operation) -> Result<Checked, OperationError> {
+        let Operation { kind, options, is_drill, is_move, .. } = *requested;
+        let author = Author { name: requested.requested_by.clone(), reason: requested.reason.clone() };
+        let asked =
+            Asked { kind, options, topics: requested.topic_patterns.clone(), is_drill, is_move, author };
+        if is_move {
+            self.check_same_choice(&requested.flow, &asked).await?;
+        }
+        let checked = self.check(&requested.flow, &asked, Occasion::Approval).await?;
+        match checked.operation.moving() == requested.moving() {
+            true => Ok(checked),
+            false => Err(OperationError::Undecided("it would now move other topics".to_owned())),
+        }
+    }
+
+    /// Stores the way back that an operation has derived, as a held flow. Returns whether that flow was running.
+    async fn store_way_back(&self, flow: &Flow, derived: DerivedFlow) -> Result<bool, OperationError> {
+        let control = &self.context.control;
+        let ran = self.context.applied_flow(&flow.id()).is_some_and(|earlier| !earlier.paused);
+        control
+            .change_role(&flow.target, flow, |role| {
+                (role.is_held, role.derived) = (true, Some(derived));
+                role.set_split(&TopicSet::NONE);
+            })
+            .await?;
+        control.adopt_derived(flow).await?;
+        Ok(ran)
     }
 
     /// Asks whoever carries an operation out to take back what was done.
@@ -355,6 +418,7 @@ impl FailoverOperations {
         flow: &Flow,
         asked: &Asked,
         copied: &CopiedTopics,
+        occasion: Occasion,
     ) -> Result<Operation, OperationError> {
         let id = flow.id();
         // An operation that cannot be parsed may be running.
@@ -367,7 +431,7 @@ impl FailoverOperations {
             record => self.as_seen_by(&asked.topics, record?),
         };
         let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
-        self.check_turn(flow, &scoped, record.as_ref())?;
+        self.check_turn(flow, &scoped, record.as_ref(), occasion)?;
         let reverse = self
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
@@ -379,6 +443,9 @@ impl FailoverOperations {
             return Err(OperationError::Undecided(refusal));
         }
         if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
+            if occasion == Occasion::Approval {
+                self.readiness.evaluate(&judged).await.map_err(|_| OperationError::NoFlow(judged.clone()))?;
+            }
             self.check_readiness(&judged, asked.is_drill).await?;
         }
         // The clocks of two daemons may differ, but the order of operations must not.
@@ -404,6 +471,7 @@ impl FailoverOperations {
             already_moved: scoped.already_moved,
             already_returned: scoped.already_returned,
             topics: scoped.topics,
+            topic_patterns: asked.topics.clone(),
             ..Operation::new(&id, asked.kind, Options { unsent, ..asked.options }, now_ms)
         })
     }
@@ -467,9 +535,14 @@ impl FailoverOperations {
         flow: &Flow,
         scoped: &Operation,
         record: Option<&ActiveRecord>,
+        occasion: Occasion,
     ) -> Result<(), OperationError> {
         let (id, reverse) = (flow.id(), flow.reversed().id());
-        if let Some(running) = self.unfinished(flow) {
+        let other = match occasion {
+            Occasion::Request => self.unfinished(flow),
+            Occasion::Approval => self.running_of(flow),
+        };
+        if let Some(running) = other {
             return match scoped.can_supersede(&running) {
                 true => Ok(()),
                 false => Err(OperationError::Running { flow: running.flow, kind: running.kind }),

@@ -2,6 +2,8 @@
 
 // With Java's client and librdkafka.
 mod applications;
+// Moves that wait for a second person.
+mod approvals;
 // Loss and replay of reports, counted again.
 mod counts;
 // Each kind of drill, by its command.
@@ -21,6 +23,8 @@ mod moves;
 mod returned_topics;
 // The active side and the history of a pair.
 mod pair;
+// Retentions that differ between the sides.
+mod retention;
 // The runbooks, from their own text.
 mod runbooks;
 // Whole cycles, drawn by seed.
