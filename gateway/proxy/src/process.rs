@@ -121,6 +121,9 @@ fn instance_of(
     if let Some(assumed) = options.assume.as_ref().filter(|assumed| !aliases.contains(assumed)) {
         return Err(wrong(format!("--assume {assumed}: expected {} or {}", flow.source, flow.target)));
     }
+    if let Some((found, fix)) = settings.obstacles(configuration).first() {
+        return Err(wrong(format!("{found}. {fix}")));
+    }
     if source.sasl.is_some() != target.sasl.is_some() {
         return Err(wrong(format!(
             "only one of {} and {} has a [sasl] table, but clients must be able to log in to both in the same way",
@@ -146,7 +149,7 @@ fn instance_of(
         clusters: [(&flow.source, source), (&flow.target, target)]
             .map(|(alias, cluster)| Brokers::new(alias.clone(), cluster.client_config())),
         has_sasl: source.sasl.is_some(),
-        memory: Memory::new(settings.max_request_bytes, settings.memory_bytes),
+        memory: Memory::new(settings.largest_request(), settings.memory_bytes),
         usage: Default::default(),
         counters: Default::default(),
         traffic: Traffic::new(Agreement::new(name.clone(), aliases, options.assume, may_read)),

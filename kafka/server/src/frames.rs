@@ -1,4 +1,4 @@
-//! Frames out of a stream of bytes. A buffer grows with the bytes that came, never with the length announced.
+//! Frames out of a stream of bytes. Unless its peer is trusted, a buffer grows with the bytes that came, not with the length announced.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -107,9 +107,10 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
         }
     }
 
-    /// Counts long frames in this memory from now on.
+    /// Counts long frames in this memory from now on. Each takes all that it needs at once, as in Kafka, because frames that grow side
+    /// by side could use it up before any of them is complete.
     pub fn count_in(&mut self, memory: Arc<FrameMemory>) {
-        self.memory = memory;
+        (self.memory, self.growth) = (memory, usize::MAX);
     }
 
     /// Takes frames of these lengths from now on.
@@ -316,6 +317,21 @@ mod tests {
         assert!(read().await.is_err());
         drop(first);
         assert!(read().await.is_ok());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn frames_that_do_not_fit_the_memory_together_take_turns() {
+        let length = 3 * GROWTH;
+        let memory = Arc::new(FrameMemory::new("the limit", 4 * GROWTH, Duration::from_secs(10)));
+        let bytes = [&(length as i32).to_be_bytes()[..], &vec![7; length]].concat();
+        let pass = async || {
+            let (mut client, server) = tokio::io::duplex(64 << 10);
+            let mut frames = Frames::new(server, length, Arc::clone(&memory));
+            frames.count_in(Arc::clone(&memory));
+            let read = async move { frames.next().await.ok().flatten().map(|frame| frame.bytes.len()) };
+            tokio::join!(client.write_all(&bytes), read).1
+        };
+        assert_eq!(<[_; 3]>::from(tokio::join!(pass(), pass(), pass())), [Some(length); 3]);
     }
 
     #[tokio::test]

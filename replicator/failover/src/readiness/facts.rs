@@ -64,8 +64,10 @@ pub struct GatewayFacts {
     pub brokers_without_port: Vec<(String, i32)>,
     /// The number of topics that clients use.
     pub topics: usize,
-    /// Those that lack equal names and offsets, each with what completes "The topic ...".
+    /// Those that lack equal names, offsets or schema ids, each with what completes "The topic ...".
     pub unfit_topics: Vec<(String, String)>,
+    /// Why they cannot move, whichever topics they use.
+    pub obstacle: Option<String>,
     pub unsynced_groups: Vec<String>,
     /// SCRAM users that the target does not have.
     pub missing_users: Known<Vec<String>>,

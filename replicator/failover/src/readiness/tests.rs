@@ -554,6 +554,9 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Gateways, Failure, "use audit, which is not copied", "offsets = \"same\"", |facts| {
             gateway(facts).unfit_topics.push(("audit".to_owned(), "is not copied to west".to_owned()));
         }),
+        (Check::Gateways, Failure, "the wrong schemas", "translate_schema_ids", |facts| {
+            gateway(facts).obstacle = Some("clients would get the wrong schemas".to_owned());
+        }),
         (Check::Gateways, Failure, "have been stopped", "strait gateway", |facts| {
             gateway(facts).instances = 0
         }),
@@ -674,6 +677,7 @@ fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
         brokers_without_port: Vec::new(),
         topics: 1,
         unfit_topics: Vec::new(),
+        obstacle: None,
         unsynced_groups: Vec::new(),
         missing_users: Ok(Vec::new()),
         has_overflowed: false,

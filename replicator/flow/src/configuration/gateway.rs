@@ -1,7 +1,7 @@
 //! The gateway: where it listens, what it advertises, and its limits.
 
 use std::collections::BTreeSet;
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::path::PathBuf;
 
 use strait_client::{ClientIdentity, Identity, SecurityError, Store};
@@ -17,6 +17,8 @@ const ID: &str = "{id}";
 /// Each of these ids takes a socket.
 const MOST_BROKER_IDS: usize = 1_000;
 const BROKER_IDS: &str = "up to 1000 ids, as numbers and ranges with commas between them";
+/// Kafka's default of `socket.request.max.bytes`. Some producers put their whole backlog into one request of up to this size.
+const KAFKA_MAX_REQUEST_BYTES: usize = 100 << 20;
 const PEM: &str = "a file in PEM";
 
 keys! {
@@ -39,12 +41,14 @@ keys! {
             shutdown_delay_ms: u64 = 0, range: 0..=600_000, example: "10000";
             /// Most client connections of one instance. Each needs two open files.
             max_connections: usize = 20_000, range: 1..=1_000_000, example: "50000";
-            /// Largest request of a client.
-            max_request_bytes: usize = 16 << 20, range: 65_536..=1_073_741_824, example: "104857600";
+            /// Largest request of a client. If you do not set it, it is 100 MiB as in Kafka, or half of `memory_bytes` if that is less.
+            max_request_bytes: Option<usize> = None, range: 65_536..=1_073_741_824, example: "209715200";
             /// Memory for requests and responses above 16 KiB, half for each.
             memory_bytes: usize = 512 << 20, range: 33_554_432..=1_099_511_627_776, example: "1073741824";
             /// Topics that clients may read after a forced move, although their offsets differ between the clusters.
             allow_reads: Vec<String> = Vec::new(), kind: Kind::Patterns, example: "['audit']";
+            /// Lets `listen` be reachable from other machines without `[gateway.tls]`, although a cluster uses TLS.
+            allow_plaintext: bool = false, example: "true";
         }
         besides {
             /// Encryption towards clients.
@@ -114,6 +118,39 @@ impl Gateway {
         Some(ids)
     }
 
+    /// The effective value of `max_request_bytes`.
+    pub fn largest_request(&self) -> usize {
+        self.max_request_bytes.unwrap_or(KAFKA_MAX_REQUEST_BYTES.min(self.memory_bytes / 2))
+    }
+
+    /// Why no instance may start, each with its remedy. Daemons share the file, and must keep copying, so it is still valid.
+    pub fn obstacles(&self, configuration: &Configuration) -> Vec<(String, String)> {
+        let Some(flow) = self.flow_in(configuration) else { return Vec::new() };
+        let is_loopback = self.listen_address().is_some_and(|(host, _)| {
+            host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+        });
+        let is_exposed = self.tls.is_none() && !is_loopback && !self.allow_plaintext;
+        let has_tls =
+            |alias: &&String| configuration.clusters.get(*alias).is_some_and(|one| one.tls.is_some());
+        let plaintext = [&flow.source, &flow.target].into_iter().find(has_tls).filter(|_| is_exposed).map(|alias| {
+            let found = format!(
+                "{alias} uses TLS, but gateway.listen = \"{}\" would carry the clients' logins and records unencrypted",
+                self.listen
+            );
+            let fix = "Add [gateway.tls], or listen on a loopback address. If the network is protected otherwise, set \
+                       gateway.allow_plaintext = true.";
+            (found, fix.to_owned())
+        });
+        let translation = flow.obstacle_to_gateway().map(|found| {
+            (
+                found,
+                "Remove `translate_schema_ids` and recopy those topics, or do without the gateway."
+                    .to_owned(),
+            )
+        });
+        plaintext.into_iter().chain(translation).collect()
+    }
+
     pub(super) fn validate(&self, configuration: &Configuration, problems: &mut Vec<Problem>) {
         let keys = &mut Keys { table: "gateway".to_owned(), problems };
         if self.flow_in(configuration).is_none() && !self.flow.is_empty() {
@@ -123,8 +160,8 @@ impl Gateway {
         if !is_address(&self.http_listen, 0) {
             keys.problem("http_listen", &self.http_listen, "host:port");
         }
-        if self.max_request_bytes > self.memory_bytes / 2 {
-            keys.problem("max_request_bytes", &self.max_request_bytes, "at most half of memory_bytes");
+        if self.largest_request() > self.memory_bytes / 2 {
+            keys.problem("max_request_bytes", &self.largest_request(), "at most half of memory_bytes");
         }
         check_patterns(keys, "allow_reads", &self.allow_reads);
         self.validate_addresses(keys);
@@ -161,6 +198,19 @@ impl Gateway {
             }
             Some(_) => {}
         }
+    }
+}
+
+impl Flow {
+    /// Why no gateway can move its clients along this flow, whichever topics they use.
+    pub fn obstacle_to_gateway(&self) -> Option<String> {
+        self.topic_settings.iter().any(|table| table.translate_schema_ids.is_some()).then(|| {
+            format!(
+                "{} has `translate_schema_ids`, but the gateway's clients keep their Schema Registry and their cached ids in a move, so \
+                 they would read and write records with the wrong schemas",
+                self.id()
+            )
+        })
     }
 }
 
@@ -242,11 +292,14 @@ mod tests {
 
     use super::*;
 
-    fn wrong_keys(gateway: Value) -> Vec<String> {
+    fn with_gateway(gateway: Value) -> Configuration {
         let clusters = json!({ "east": { "bootstrap": "a:1" }, "west": { "bootstrap": "b:1" } });
         let file = json!({ "clusters": clusters, "flows": [{ "source": "east", "target": "west" }], "gateway": gateway });
-        let configuration: Configuration = serde_json::from_value(file).expect("a configuration");
-        configuration.validate().into_iter().map(|problem| problem.key).collect()
+        serde_json::from_value(file).expect("a configuration")
+    }
+
+    fn wrong_keys(gateway: Value) -> Vec<String> {
+        with_gateway(gateway).validate().into_iter().map(|problem| problem.key).collect()
     }
 
     #[test]
@@ -265,10 +318,38 @@ mod tests {
             (json!({ "broker_ids": "0-60000" }), "gateway.broker_ids"),
             (json!({ "broker_ids": "50000" }), "gateway.broker_ids"),
             (json!({ "max_request_bytes": 1 << 30 }), "gateway.max_request_bytes"),
+            (json!({ "memory_bytes": 32 << 20 }), ""),
             (json!({ "allow_reads": ["("] }), "gateway.allow_reads[0]"),
         ];
         for (gateway, expected) in cases {
             assert_eq!(wrong_keys(gateway.clone()).join(" "), expected, "{gateway}");
+        }
+    }
+
+    #[test]
+    fn a_request_may_be_as_large_as_in_kafka_if_it_fits_the_memory() {
+        assert_eq!(Gateway::default().largest_request(), 104_857_600);
+        assert_eq!(Gateway { memory_bytes: 64 << 20, ..Gateway::default() }.largest_request(), 32 << 20);
+    }
+
+    #[test]
+    fn plaintext_in_front_of_tls_stays_on_the_machine_unless_it_is_allowed() {
+        let tls = json!({ "certificate_file": "a", "key_file": "b" });
+        for (gateway, has_cluster_tls, is_refused) in [
+            (json!({}), true, false),
+            (json!({ "listen": "localhost:9092" }), true, false),
+            (json!({ "listen": "[::1]:9092" }), true, false),
+            (json!({ "listen": "0.0.0.0:9092" }), true, true),
+            (json!({ "listen": "kafka.example:9092" }), true, true),
+            (json!({ "listen": "0.0.0.0:9092" }), false, false),
+            (json!({ "listen": "0.0.0.0:9092", "tls": tls }), true, false),
+            (json!({ "listen": "0.0.0.0:9092", "allow_plaintext": true }), true, false),
+        ] {
+            let mut configuration = with_gateway(gateway.clone());
+            configuration.clusters.get_mut("west").expect("a cluster").tls =
+                has_cluster_tls.then(|| serde_json::from_value(json!({})).expect("a table"));
+            let obstacles = configuration.gateway.as_ref().expect("a gateway").obstacles(&configuration);
+            assert_eq!(!obstacles.is_empty(), is_refused, "{gateway}");
         }
     }
 

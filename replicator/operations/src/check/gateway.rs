@@ -23,6 +23,10 @@ pub(super) async fn check<'a>(
     let [Some(source), Some(target)] = clusters else { return Vec::new() };
     let mut findings =
         Vec::from_iter(of_topics(flow, topics).into_iter().chain(unequal_logins(flow, source, target)));
+    findings.extend(gateway.obstacles(configuration).into_iter().map(|(found, fix)| {
+        let found = format!("the gateway will not start, because {found}");
+        Finding::new(Level::Failure, &flow.id(), CHECK, found).with_fix(fix)
+    }));
     for (alias, cluster) in [source, target] {
         findings.extend(of_security(gateway, alias, cluster));
         match connected(alias) {

@@ -149,6 +149,7 @@ impl Control {
             (Some(before), Some(after)) => {
                 check_moved_topics_stay_out(before, after)?;
                 self.check_way_back_stays_narrow(before, after)?;
+                self.check_gateway_can_follow(before, after)?;
             }
             (Some(deleted), None) => self.check_not_moving(deleted)?,
             (None, _) => {}
@@ -294,6 +295,18 @@ impl Control {
             before.source
         );
         Err(wrong("topics", added, &allowed))
+    }
+
+    fn check_gateway_can_follow(&self, before: &Flow, after: &Flow) -> Result<(), ControlError> {
+        let has_gateway =
+            || self.gateway_board(after).presences().values().any(|one| one.counts_at(unix_ms()));
+        match after.obstacle_to_gateway().filter(|_| before.obstacle_to_gateway().is_none() && has_gateway())
+        {
+            Some(obstacle) => Err(ControlError::Conflict(format!(
+                "a gateway has run for this flow within the last 15 minutes. After this change, {obstacle}"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// A fenced flow stays stopped in this process whatever is stored, so a restart would be a false promise.

@@ -98,7 +98,14 @@ impl FailoverContext {
     }
 }
 
-/// Those of `topics` that the flow does not copy with equal names and offsets, each with what completes "The topic ...".
+/// Why the clients of a gateway cannot move along a flow, and what to do.
+pub(super) fn obstacle_to_move(flow: &Flow) -> Option<String> {
+    flow.obstacle_to_gateway().map(|found| {
+        format!("{found}. Remove that key and recopy those topics, or take the clients off the gateway and stop it 15 minutes before the move")
+    })
+}
+
+/// Those of `topics` that the flow does not copy with equal names, offsets and schema ids, each with what completes "The topic ...".
 pub(super) fn unfit_topics<'a>(
     flow: &Flow,
     topics: impl IntoIterator<Item = &'a String>,
@@ -110,6 +117,9 @@ pub(super) fn unfit_topics<'a>(
         };
         match selection.policy.remote_topic(flow.name_of_source(), topic) {
             remote if remote != topic => Some(format!("is called {remote} at {}", flow.target)),
+            _ if flow.translated_parts(topic).is_some() => {
+                Some(format!("has other schema ids at {}", flow.target))
+            }
             _ => (!flow.keeps_offsets(topic)).then(|| format!("has other offsets at {}", flow.target)),
         }
     };

@@ -22,6 +22,12 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
             "start `strait gateway`; if it is no longer used, Strait forgets it after 15 min",
         );
     }
+    if let Some(obstacle) = &gateway.obstacle {
+        findings.failure(
+            obstacle.clone(),
+            "remove translate_schema_ids and recopy those topics, or do without the gateway",
+        );
+    }
     for (cluster, id) in &gateway.brokers_without_port {
         findings.failure(
             format!("the gateway has no port for broker {id} of {cluster}, so its clients cannot reach that broker"),

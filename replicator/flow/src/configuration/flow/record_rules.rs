@@ -81,7 +81,7 @@ impl Flow {
         }
     }
 
-    pub(super) fn translated_parts(&self, topic: &str) -> Option<TranslatedParts> {
+    pub fn translated_parts(&self, topic: &str) -> Option<TranslatedParts> {
         self.of_topic(topic, |settings| settings.translate_schema_ids)
     }
 

@@ -158,6 +158,7 @@ impl Steps {
         }
         if self.asked.kind == OperationKind::Failover {
             self.note_stopped_partitions(findings);
+            findings.note_gaps(flow.obstacle_to_gateway().filter(|_| self.asked.has_gateways));
             self.remember_copied_ends()?;
             if !self.asked.flow_ran && self.context.control.role(&flow.reversed().id()).has_unsent {
                 let Flow { source, target, .. } = &flow;

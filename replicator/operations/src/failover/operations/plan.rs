@@ -203,6 +203,7 @@ impl FailoverOperations {
                 "estimate of what {} has accepted and Strait has not yet copied: {loss}",
                 known.source
             ));
+            warnings.extend(known.obstacle_to_gateway().filter(|_| steps.contains(&Step::SwitchGateways)));
             if let Some(topic) =
                 surroundings.circling_topic(&known, copied.iter().filter(|(topic, _)| moves(topic)))
             {

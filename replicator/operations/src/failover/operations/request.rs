@@ -26,6 +26,7 @@ use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
 use crate::failover::FailoverContext;
+use crate::failover::gateway::obstacle_to_move;
 use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
 
 /// Asks that a running operation is aborted.
@@ -439,6 +440,10 @@ impl FailoverOperations {
         let admission = self.admission(flow, &scoped, &reverse, copied).await?;
         let unsent =
             admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow, &self.context))?;
+        let has_gateways = self.takes_gateway_along(flow, &scoped);
+        if let Some(refusal) = obstacle_to_move(flow).filter(|_| has_gateways && !asked.is_emergency()) {
+            return Err(OperationError::Undecided(refusal));
+        }
         if let Some(refusal) = self.preview_retention(&scoped).await.refusal {
             return Err(OperationError::Undecided(refusal));
         }
@@ -464,7 +469,7 @@ impl FailoverOperations {
             reason: asked.author.reason.clone(),
             is_drill: asked.is_drill,
             is_move: asked.is_move,
-            has_gateways: self.takes_gateway_along(flow, &scoped),
+            has_gateways,
             // The flow does not copy the topics that have moved.
             flow_ran: ran(flow) && (scoped.moving() == TopicSet::ALL || is_outbound),
             reverse_ran: reverse.existing.as_ref().is_some_and(ran),

@@ -53,6 +53,7 @@ pub(super) async fn look(
         brokers_without_port: Vec::from_iter(BTreeSet::from_iter(without_port)),
         topics: gateway.topics.len() - (all_unfit - unfit.len()),
         unfit_topics: unfit.into_iter().collect(),
+        obstacle: flow.obstacle_to_gateway(),
         unsynced_groups,
         missing_users,
         has_overflowed: usage.overflowed_at_ms.is_some(),

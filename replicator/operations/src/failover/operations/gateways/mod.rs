@@ -24,7 +24,7 @@ use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::listed;
 use super::seating::members;
 use super::steps::Steps;
-use crate::failover::gateway::{synced_groups, unfit_topics};
+use crate::failover::gateway::{obstacle_to_move, synced_groups, unfit_topics};
 use crate::failover::way_back::with_moved_topics;
 
 /// How long one attempt waits for the instances, before it reports which ones are missing.
@@ -83,6 +83,9 @@ impl<'a> GatewaySteps<'a> {
     pub(super) async fn prepare(&self) -> Tried {
         self.direct_all(Phase::Preparing).await?;
         let (usage, flow) = (self.usage(), self.outgoing_flow()?);
+        if let Some(reason) = obstacle_to_move(&flow) {
+            return Err(NotDone::lasting(reason));
+        }
         let (old, new) = self.clusters().await?;
         // Readiness may not have seen the topics that clients have only just begun to use.
         let metadata = old.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
