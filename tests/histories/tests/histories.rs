@@ -50,6 +50,18 @@ fn each_kind_of_group_reads_at_both_sides() {
     }
 }
 
+/// These histories would also pass if their moves were never refused or aborted.
+#[test]
+fn moves_are_stopped_where_their_histories_expect_it() {
+    for (name, told) in [
+        ("retention-is-raised-before-the-move-back", "The operator sets retention.ms"),
+        ("hook-hears-of-an-abort-that-changed-no-acl", "last heard writes_opened for east"),
+    ] {
+        let story = run(&["play", &format!("saved/{name}.json")]);
+        assert!(story.contains(told), "{story}");
+    }
+}
+
 #[test]
 fn saved_histories_have_no_failure() {
     let entries = std::fs::read_dir("saved").expect("the folder of saved histories");

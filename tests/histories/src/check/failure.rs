@@ -51,6 +51,10 @@ pub(crate) enum Symptom {
     TwoSidesOpen,
     /// An operation opened a cluster while clients were at a third one.
     TwoSidesActive,
+    /// A hook was told that writes are closed, and never that they are open again.
+    HookLeftClosed,
+    /// A retention that an application has raised is shorter again.
+    RetentionShortened,
     StrayWriteUnnoticed,
     WrongUnsentCount,
     WrongRereadCount,

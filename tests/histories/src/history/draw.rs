@@ -202,6 +202,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
         has_prefixed_acl: authorizer == Authorizer::Standard && random.clone().u8(..).is_multiple_of(3),
         missing_calls: (random.u8(..20) == 0 && authorizer == Authorizer::None).then_some(missing),
         allows_flush: random.clone().u8(..10) > 0,
+        has_hook: false,
     }
 }
 

@@ -142,6 +142,7 @@ pub(super) fn draw(seed: u64) -> History {
         has_prefixed_acl: false,
         missing_calls: None,
         allows_flush: true,
+        has_hook: false,
         registries: [].into(),
         catch_up: CatchUp::Never,
         certificates: None,

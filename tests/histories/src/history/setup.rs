@@ -281,6 +281,9 @@ pub(crate) struct Setup {
     /// Whether a topic may have `flush.messages`. Otherwise, a power loss can also take the last records of a state topic.
     #[serde(default)]
     pub(crate) allows_flush: bool,
+    /// Whether the simulated daemons call a hook. No seed draws it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_hook: bool,
     /// The clusters that have a Schema Registry.
     #[serde(default)]
     pub(crate) registries: BTreeMap<Site, Dialect>,

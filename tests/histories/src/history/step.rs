@@ -201,6 +201,8 @@ pub(crate) enum TopicConfig {
     TimestampLimit,
     /// Sets a config that changes nothing else.
     IndexInterval,
+    /// Keeps records for a year. No seed draws it.
+    LongRetention,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -325,6 +327,7 @@ impl TopicConfig {
         match self {
             Self::TimestampLimit => ("message.timestamp.before.max.ms", "3600000"),
             Self::IndexInterval => ("index.interval.bytes", "8192"),
+            Self::LongRetention => ("retention.ms", "31536000000"),
         }
     }
 }

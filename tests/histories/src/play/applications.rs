@@ -73,7 +73,11 @@ impl Applications {
                 }
                 let site = stage.facts().topics[&topic].producers_at;
                 match Place::find(stage, site, topic).await? {
-                    Some(place) if place.partitions > 0 => place.administer(stage, action).await,
+                    Some(place) if place.partitions > 0 => {
+                        let is_raised = matches!(action, Action::Configure(_, TopicConfig::LongRetention));
+                        stage.long_kept.extend(is_raised.then_some(topic));
+                        place.administer(stage, action).await
+                    }
                     _ => {
                         stage.tell_result("(not possible now)");
                         Ok(())

@@ -13,6 +13,7 @@ mod operations;
 mod operator;
 mod remedies;
 mod rest;
+mod retention;
 mod schemas;
 mod settle;
 mod stage;
@@ -109,7 +110,14 @@ impl Cast {
         }
         stage.catch_up(CatchUp::AfterStart).await?;
         self.take_steps(stage, &history.steps).await?;
-        settle::settle(stage, &mut self.operator, &mut self.applications, self.gateway_users.take()).await
+        settle::settle(stage, &mut self.operator, &mut self.applications, self.gateway_users.take()).await?;
+        let last = stage.world.hook_events().into_iter().rfind(|heard| heard.event.starts_with("writes_"));
+        if let Some(last) = &last {
+            stage.tell(format_args!("The hook has last heard {} for {}.", last.event, last.cluster));
+        }
+        let closed = last.filter(|last| last.event == "writes_closed");
+        stage.fail(closed.map(|last| Failure::new(Symptom::HookLeftClosed, format!("{last:?}"))))?;
+        retention::check(stage).await
     }
 
     async fn take_steps(&mut self, stage: &mut Stage, steps: &[Step]) -> Result<()> {

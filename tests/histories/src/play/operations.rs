@@ -10,6 +10,7 @@ use strait_wire::error_code::ErrorCode;
 use super::applications::Applications;
 use super::cleaner::await_cleaner;
 use super::gateways::note_outages;
+use super::retention::raise_retention;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
 use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Topic, Unsent};
@@ -162,6 +163,11 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
         Err(problem) => {
             if problem.contains("may begin nevertheless") {
                 stage.observer.unconfirmed = Some((asked, asked_at));
+            }
+            if problem.contains("would delete records") && raise_retention(stage, asked.destination()).await?
+            {
+                stage.tell(asked);
+                return Box::pin(operate(stage, applications, asked)).await;
             }
             stage.fail(before.and_then(|before| before.check_refusal(&problem)))?;
             // Otherwise most histories with a fault would never test the way back.

@@ -1,6 +1,7 @@
 //! What operators, applications and faults share: the world, the facts, the story and the failures.
 
 use std::cell::{RefCell, RefMut};
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
@@ -31,6 +32,8 @@ pub(super) struct Stage {
     pub(super) observer: Observer,
     /// Whether the operator has paused, limited or removed something, and not yet undone that.
     pub(super) is_held_by_operator: bool,
+    /// The topics whose retention an application has raised.
+    pub(super) long_kept: BTreeSet<Topic>,
     pub(super) shared_facts: Rc<RefCell<Facts>>,
     pub(super) began: Instant,
     story: Vec<String>,
@@ -45,6 +48,7 @@ impl Stage {
             world,
             observer: Observer::new(setup),
             is_held_by_operator: false,
+            long_kept: BTreeSet::new(),
             shared_facts: Rc::new(RefCell::new(Facts::new(setup))),
             began: Instant::now(),
             story: Vec::new(),

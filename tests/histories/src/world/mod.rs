@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use strait_client::{ClientConfig, Cluster, SaslConfig, Secret, SecretSource};
+use strait_replicator::HookEvent;
 use strait_test_registry::Registry;
 use tokio::time::{Instant, sleep};
 
@@ -45,6 +46,10 @@ pub(crate) trait Machines {
     /// Replaces the daemon's configuration file.
     fn write_file(&mut self, number: usize, text: &str) -> Result<()>;
     fn skip_time(&mut self, time: Duration) -> Result<()>;
+    /// What the daemons have told their hook, the oldest first.
+    fn hook_events(&self) -> Vec<HookEvent> {
+        Vec::new()
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,6 +74,10 @@ pub(crate) struct World {
 }
 
 impl World {
+    pub(crate) fn hook_events(&self) -> Vec<HookEvent> {
+        self.machines.hook_events()
+    }
+
     /// Starts the brokers, but no daemon.
     pub(crate) async fn start(
         setup: &Setup,

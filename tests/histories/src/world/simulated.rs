@@ -12,7 +12,7 @@ use strait_broker_log::Store;
 use strait_broker_log::store::faulty::FaultyStore;
 use strait_gateway::GatewayOptions;
 use strait_replicator::status::DaemonStatus;
-use strait_replicator::{DaemonOptions, ProcessLog};
+use strait_replicator::{DaemonOptions, HookEvent, ProcessLog};
 use tempfile::TempDir;
 use tokio::sync::Notify;
 
@@ -69,6 +69,7 @@ pub(crate) struct Simulated {
     snapshots: BTreeMap<Site, Vec<Image>>,
     files: BTreeMap<usize, Arc<Mutex<String>>>,
     running: BTreeMap<Process, Running>,
+    heard: Arc<Mutex<Vec<HookEvent>>>,
 }
 
 impl Simulated {
@@ -78,8 +79,18 @@ impl Simulated {
         let prefix = format!("strait-{:010}-", std::process::id());
         let folder =
             TempDir::with_prefix_in(&prefix, "/dev/shm").or_else(|_| TempDir::with_prefix(&prefix))?;
-        let (disks, snapshots, files, running) = Default::default();
-        Ok(Self { setup: setup.clone(), addresses, folder, disks_made: 0, disks, snapshots, files, running })
+        let (disks, snapshots, files, running, heard) = Default::default();
+        Ok(Self {
+            setup: setup.clone(),
+            addresses,
+            folder,
+            disks_made: 0,
+            disks,
+            snapshots,
+            files,
+            running,
+            heard,
+        })
     }
 
     fn image(&mut self, site: Site, disk: Disk) -> Result<Image> {
@@ -163,17 +174,28 @@ impl Machines for Simulated {
             )
         };
         let configuration = read(None).map_err(|problem| anyhow!(problem))?;
-        let options = DaemonOptions {
+        let mut options = DaemonOptions {
             reload: Some(Arc::new(read)),
             log: Some(Arc::new(SharedLog)),
             ..DaemonOptions::default()
         };
+        if self.setup.has_hook {
+            let heard = Arc::clone(&self.heard);
+            options.hooks.push(Arc::new(move |event| {
+                heard.lock().unwrap_or_else(PoisonError::into_inner).push(event.clone());
+                Ok(())
+            }));
+        }
         self.spawn(Process::Daemon(number), |terminate| async move {
             let status = DaemonStatus::default();
             Ok(strait_replicator::replicate(configuration, options, status, || {}, terminate.notified())
                 .await?)
         });
         Ok(())
+    }
+
+    fn hook_events(&self) -> Vec<HookEvent> {
+        self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn start_gateway(&mut self, number: usize) -> Result<()> {

@@ -50,6 +50,7 @@ fn healthy(topic: Topic) -> Facts {
         has_prefixed_acl: false,
         missing_calls,
         allows_flush: true,
+        has_hook: false,
         catch_up: CatchUp::Never,
     });
     facts.note_created(topic, Duration::ZERO);
