@@ -10,6 +10,7 @@ use strait_cluster_tests::wait::{self, Attempt, HANG};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{binary, topic};
 
+use super::gateway::Gateway;
 use super::moves::await_records;
 use super::site::{Authorizer, PARTITIONS, Site};
 
@@ -32,7 +33,7 @@ fn an_approval_is_refused_if_the_request_would_be() -> Result<()> {
     }
     fs::write(folder.join("tokens"), users.map(|(name, token)| format!("{name} admin {token}\n")).concat())?;
     let file = fs::read_to_string(folder.join("strait.toml"))?
-        .replace("[http]\n", "[http]\ntokens_file = 'tokens'\n")
+        .replace("[http]\n", &format!("[http]\ntokens_file = '{}'\n", folder.join("tokens").display()))
         .replace("[[flows]]\n", "[[flows]]\noperations_need_approval = true\n");
     fs::write(folder.join("strait.toml"), file)?;
     strait.restart()?;
@@ -71,8 +72,13 @@ fn an_approval_is_refused_if_the_request_would_be() -> Result<()> {
     refuse("east--west", "the flow is not ready")?;
     until("alice", "flow resume east--west", "")?;
 
-    println!("another move has taken the clients");
+    println!("a gateway has started after the request");
+    let _gateway = Gateway::beside(&strait)?;
+    until("bob", "status east--west gateway -o json", "seen_at_ms")?;
     approve("east--west")?;
+    until("bob", "status east--west operation", "switch_gateways")?;
+
+    println!("another move has taken the clients");
     refuse("east--north", "the clients of orders have moved to west")?;
     until("alice", "failover abort east--north", "")?;
 

@@ -8,6 +8,8 @@ mod approvals;
 mod counts;
 // Each kind of drill, by its command.
 mod drills;
+// Flows along which a gateway cannot move its clients.
+mod gateway;
 // A copied topic whose ACL is revoked at the source.
 mod hidden_topics;
 // Records that only their leader has.

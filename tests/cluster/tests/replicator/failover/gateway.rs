@@ -1,0 +1,79 @@
+//! A gateway's clients are not moved into translated schema ids.
+
+use std::fs;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Result, ensure};
+use serde_json::json;
+use strait_cluster_tests::strait::Strait;
+use strait_cluster_tests::wait::HANG;
+use strait_cluster_tests::{binary, ports};
+use strait_test_registry::Registry;
+
+use super::moves::refuse;
+use super::pair::Pair;
+use super::site::Authorizer;
+
+/// A running `strait gateway`.
+pub(super) struct Gateway(Child);
+
+impl Gateway {
+    /// Starts one for the first flow in a daemon's file. Both clusters must have only the broker 1.
+    pub(super) fn beside(daemon: &Strait) -> Result<Self> {
+        let port = loop {
+            let [first, _, third] = [(); 3].map(|()| ports::free());
+            if third == first + 2 {
+                break first;
+            }
+        };
+        let (shared, own) = (
+            daemon.log_path().with_file_name("strait.toml"),
+            daemon.log_path().with_file_name("gateway.toml"),
+        );
+        let table =
+            format!("[gateway]\nlisten = '127.0.0.1:{port}'\nbroker_ids = '1'\nhttp_listen = '127.0.0.1:0'");
+        fs::write(&own, fs::read_to_string(shared)? + &table)?;
+        let mut command = Command::new(binary::path());
+        Ok(Self(
+            command
+                .args(["gateway", "--config"])
+                .arg(own)
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()?,
+        ))
+    }
+}
+
+impl Drop for Gateway {
+    fn drop(&mut self) {
+        drop(self.0.kill().and_then(|()| self.0.wait()));
+    }
+}
+
+#[test]
+fn neither_rest_nor_force_moves_clients_into_translated_schema_ids() -> Result<()> {
+    let registries = [Registry::start()?, Registry::start()?];
+    let [east, west] = registries.each_ref().map(Registry::url);
+    let keys = format!(
+        "schema_ids = 'translated'\n[clusters.east.schema_registry]\nurl = '{east}'\n[clusters.west.schema_registry]\nurl = '{west}'"
+    );
+    let mut pair = Pair::start_with(Authorizer::None, &keys)?;
+    let _gateway = Gateway::beside(&pair.strait)?;
+    let await_gateway = |pair: &mut Pair| {
+        pair.strait.wait_answer("/v1/flows/east--west/gateway", |gateway| gateway["cluster"] == "east")
+    };
+    await_gateway(&mut pair)?;
+    let change = json!({ "topic_settings": [{ "topics": ["payments"], "translate_schema_ids": "value" }] });
+    let answer = format!("{:?}", pair.strait.change("PATCH", "/v1/flows/east--west", &change));
+    ensure!(answer.contains("answers 409") && answer.contains("wrong schemas"), answer);
+
+    println!("only the daemon's file gets the key");
+    pair.strait.stop(HANG)?;
+    let file = pair.strait.log_path().with_file_name("strait.toml");
+    let table = "[[flows]]\ntopic_settings = [{ topics = ['payments'], translate_schema_ids = 'value' }]";
+    fs::write(&file, fs::read_to_string(&file)?.replace("[[flows]]", table))?;
+    pair.strait.restart()?;
+    await_gateway(&mut pair)?;
+    refuse(&pair, "west", "east--west has `translate_schema_ids`")
+}
