@@ -27,7 +27,6 @@ type MayRead = Box<dyn Fn(&str) -> bool + Send>;
 
 /// What an instance has to store at a cluster beside its presence.
 #[derive(Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Renewal {
     /// Names and texts, in the order in which to write them.
     pub written: Vec<(String, String)>,
@@ -254,18 +253,22 @@ impl Agreement {
 
     /// What the instance says about itself, as far as that is known here.
     pub fn presence(&self, now: Now) -> Presence {
-        let mut presence = Presence::default();
-        // An instance whose own lease has been gone for long must not vouch for others with its first write.
-        presence.is_certain =
-            self.is_certain && self.lease.is_some_and(|lease| now.since(lease.renewed_at()) <= LONGEST_BREAK);
-        (presence.at_ms, presence.confirmed) = (now.unix_ms, self.confirmed);
-        (presence.cluster, presence.term) =
+        let (cluster, term) =
             self.route.as_ref().map(|route| (route.cluster().to_owned(), route.term)).unzip();
-        presence.reaches = (0..2)
-            .filter(|side| self.reaches(*side, now))
-            .map(|side| self.sides[side].alias.clone())
-            .collect();
-        presence
+        Presence {
+            // An instance whose own lease has been gone for long must not vouch for others with its first write.
+            is_certain: self.is_certain
+                && self.lease.is_some_and(|lease| now.since(lease.renewed_at()) <= LONGEST_BREAK),
+            at_ms: now.unix_ms,
+            confirmed: self.confirmed,
+            cluster,
+            term,
+            reaches: (0..2)
+                .filter(|side| self.reaches(*side, now))
+                .map(|side| self.sides[side].alias.clone())
+                .collect(),
+            ..Presence::default()
+        }
     }
 
     /// What to store at a cluster with the next presence: the directive if it lacks that, or the first one.

@@ -11,7 +11,6 @@ use strait_wire::message::*;
 
 /// What a request needs before it is forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Need {
     /// It changes nothing that a move copies, so it continues during a switch.
     Nothing,

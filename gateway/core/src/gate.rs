@@ -8,7 +8,6 @@ use strait_replicator_core::lease::{Lease, Moment};
 
 /// A reading of both clocks. The monotonic one stands still while a machine is suspended, and the other one can be set back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Now {
     pub monotonic_ms: u64,
     pub unix_ms: i64,

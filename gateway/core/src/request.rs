@@ -11,7 +11,6 @@ use crate::apis::{Need, api};
 
 /// Why a connection cannot continue.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Violation {
     #[error("failed to decode a frame: {0}")]
     Decode(#[from] DecodeError),

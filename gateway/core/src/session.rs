@@ -28,7 +28,6 @@ const SEQUENCES_MS: i64 = 300_000;
 
 /// What a session needs to know when it begins.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct SessionSettings {
     pub addresses: Arc<Addresses>,
     pub route: Arc<Route>,
@@ -64,7 +63,6 @@ pub struct Expected {
 
 /// A response for the client.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Reply {
     pub segments: Vec<Bytes>,
     /// The requests behind this one must not reach the broker, so the connection ends here.
@@ -76,7 +74,6 @@ pub struct Reply {
 /// A producer that is ahead of where it was at the switch. If the partition's leader does not know it yet, its batch has overtaken one
 /// that is still on another connection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct EarlyBatch {
     pub topic: Arc<str>,
     pub partition: i32,

@@ -139,12 +139,16 @@ impl Brokers {
 }
 
 fn offer_in(response: ApiVersionsResponse) -> Offer {
-    let mut offer = Offer::default();
-    offer
-        .versions
-        .extend(response.api_keys.into_iter().map(|api| (api.api_key, (api.min_version, api.max_version))));
-    offer.features.extend(
-        response.finalized_features.into_iter().map(|feature| (feature.name, feature.max_version_level)),
-    );
-    offer
+    Offer {
+        versions: response
+            .api_keys
+            .into_iter()
+            .map(|api| (api.api_key, (api.min_version, api.max_version)))
+            .collect(),
+        features: response
+            .finalized_features
+            .into_iter()
+            .map(|feature| (feature.name, feature.max_version_level))
+            .collect(),
+    }
 }

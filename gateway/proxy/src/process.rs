@@ -33,7 +33,6 @@ const LONG_HOLD: Duration = Duration::from_secs(15);
 
 /// What the command line adds to the configuration.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct GatewayOptions {
     /// The alias of the cluster at which clients work, for a start while the other one does not answer.
     pub assume: Option<String>,
@@ -41,7 +40,6 @@ pub struct GatewayOptions {
 
 /// Why the gateway cannot start.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum GatewayError {
     /// The configuration or an option has to be corrected.
     #[error("{0}")]

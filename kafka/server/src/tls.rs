@@ -10,7 +10,6 @@ use rustls::{ALL_VERSIONS, RootCertStore, ServerConfig, SupportedProtocolVersion
 
 /// Whether clients are asked for a certificate, and the authorities that may have issued it.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum ClientCertificates {
     None,
     Requested(RootCertStore),
@@ -19,7 +18,6 @@ pub enum ClientCertificates {
 
 /// How a listener encrypts its connections.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct TlsSettings {
     pub chain: Vec<CertificateDer<'static>>,
     pub key: PrivateKeyDer<'static>,

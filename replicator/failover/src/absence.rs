@@ -17,7 +17,6 @@ pub fn shown_state(state: &str, is_failed_over: Option<bool>) -> &str {
 
 /// What is known about the flow and its pair.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Absence<'a> {
     source: &'a str,
     target: &'a str,

@@ -86,7 +86,6 @@ pub enum UnknownSide {
 
 /// What is known about a pair beside its record.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Remains {
     /// When the newest operation of the flow began that the target still has.
     pub stored_start_ms: Option<i64>,

@@ -6,7 +6,6 @@ use crate::way_back::WayBack;
 
 /// The clients of a topic work at a third cluster, or beyond it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Elsewhere {
     pub topic: String,
     pub cluster: String,
@@ -44,7 +43,6 @@ impl Elsewhere {
 
 /// What is known about a pair of clusters, and about the flows around it, when an operation is asked for.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Admission {
     /// The moving topics whose clients do not work at the origin, or have left the destination for a third cluster.
     pub elsewhere: Vec<Elsewhere>,

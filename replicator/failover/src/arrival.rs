@@ -8,7 +8,6 @@ use strait_replicator_core::group::landing::{Landing, Repeats};
 
 /// What is known about that partition.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Arrival {
     /// It had lost its records from this offset on, and was refilled.
     pub lost_from: Option<i64>,

@@ -23,7 +23,6 @@ pub enum Preparation {
 
 /// The state in which an operation finds the flow that it starts.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct RestingFlow {
     pub exists: bool,
     pub is_held: bool,

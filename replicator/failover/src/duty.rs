@@ -9,7 +9,6 @@ const MOST_ATTEMPTS: usize = 5;
 
 /// What an operation that has ended could not do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Duty {
     /// It gave up opening this side, or opening it again after an abort.
     pub opens: Option<Side>,
@@ -57,7 +56,6 @@ impl Duty {
 
 /// What has happened since an operation ended.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Aftermath {
     pub is_source_up: bool,
     pub is_opened: bool,
@@ -66,7 +64,6 @@ pub struct Aftermath {
 
 /// What has become of the copy back since a flow's last operation.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct CopyBack {
     pub is_running: bool,
     /// A person has aborted that operation.

@@ -10,7 +10,6 @@ use crate::{Offsets, Place};
 
 /// A group at one side.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Reader {
     pub id: String,
     pub has_members: bool,

@@ -4,7 +4,6 @@ use crate::operation::{Operation, Side};
 
 /// What is known about the cluster at the source's address.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct SourceIds<'a> {
     /// It is empty if the cluster reports none.
     pub found: &'a str,

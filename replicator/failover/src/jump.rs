@@ -68,7 +68,6 @@ impl Growth {
 
 /// A partition that keeps its offsets, and whose clients move.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Jumping {
     pub source: Place,
     pub remote: Place,
@@ -84,7 +83,6 @@ impl Jumping {
 
 /// Where the remote partitions continue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Jump {
     /// The offset of each one's next record.
     pub goals: Offsets,

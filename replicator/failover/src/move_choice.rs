@@ -31,7 +31,6 @@ pub enum Objection {
 
 /// What is known about two clusters when somebody asks for a move from one to the other.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Situation<'a> {
     /// `None` if clients have never moved, or if that is not known.
     pub record: Option<&'a ActiveRecord>,

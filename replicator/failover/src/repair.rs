@@ -26,7 +26,6 @@ pub struct Repair {
 
 /// What one partition has lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Damage {
     /// The first source offset that no longer holds the record which was copied from it.
     pub lost_from: i64,
@@ -85,7 +84,6 @@ impl Damage {
 
 /// What is known of a returning source as a whole.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct SourceSurvey {
     /// The flow has no position under the cluster id that it has now.
     pub is_unknown_cluster: bool,
@@ -109,7 +107,6 @@ impl SourceSurvey {
 
 /// What the metadata says about a partition from which the flow has copied.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Survey {
     /// The source has the topic under the id that it had then.
     pub is_same_topic: bool,
@@ -150,7 +147,6 @@ impl Survey {
 
 /// The offsets of the target at which the records that a partition has lost may begin.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct RefillClues {
     /// The first lost record that the flow had copied, by its map.
     pub copied: Option<i64>,
@@ -223,7 +219,6 @@ impl Witness {
 
 /// What an offset of the source holds now.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Found {
     Record(Record),
     /// It was committed when the flow read it, so the log has lost the marker of its transaction.
@@ -234,7 +229,6 @@ pub enum Found {
 
 /// What an offset of the source should hold, according to the offset maps and the other log.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Expected {
     Record(Record),
     /// No application has committed a record there: it held a marker, an aborted record or a copy.
@@ -244,7 +238,6 @@ pub enum Expected {
 
 /// How an offset of the source compares with what it should hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Probe {
     Same,
     Differs,

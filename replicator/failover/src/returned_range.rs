@@ -11,7 +11,6 @@ use strait_replicator_core::copy::Sequence;
 
 /// Where the opposite flow's copy ends in the partition.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct CopyEnd {
     pub offset: i64,
     /// Counts the records that the flow has written outside transactions.
@@ -26,7 +25,6 @@ impl CopyEnd {
 
 /// The newest offsets of a partition that have no committed record of anybody but the opposite flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ReturnedRange {
     from: i64,
     until: i64,
@@ -68,7 +66,6 @@ impl ReturnedRange {
 /// What is known about a partition to which the opposite flow copies without a producer id. Only that flow's map says where its copies
 /// begin.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct AnonymousCopies {
     /// The position of the resting flow.
     pub position: i64,

@@ -3,7 +3,6 @@
 
 /// A flow's position, by cluster instead of by direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Point {
     pub home: i64,
     pub remote: i64,
@@ -17,7 +16,6 @@ impl Point {
 
 /// What is known about a partition before its reverse flow runs.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct PartitionFacts {
     /// The position of the flow that has filled the remote partition.
     pub copied: Option<Point>,
@@ -60,7 +58,6 @@ pub struct PartitionFacts {
 
 /// A new position for the reverse flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Start {
     pub remote_offset: i64,
     /// Copies return too, because home has lost their originals.

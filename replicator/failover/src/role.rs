@@ -17,7 +17,6 @@ use crate::way_back::is_moved_pattern;
 
 /// The default is the role of a flow whose clients have never moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Role {
     /// If the clusters disagree, the higher generation wins.
     pub generation: i64,
@@ -41,7 +40,6 @@ pub struct Role {
 
 /// A reverse flow, as the last move has derived it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DerivedFlow {
     pub source: String,
     pub target: String,

@@ -12,7 +12,6 @@ use crate::way_back::CopiedTopics;
 
 /// What is known about the operation's flow and its pair.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Scope<'a> {
     /// What the user has given as `--topics`.
     patterns: &'a [String],
@@ -27,7 +26,6 @@ pub struct Scope<'a> {
 
 /// Why the topics cannot be those that the user has named.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum WrongTopics {
     InvalidPattern {
         reason: String,

@@ -4,7 +4,6 @@ use crate::operation::Unsent;
 
 /// What is known about these records, and about the flow that would copy them.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct UnsentRecords {
     pub count: u64,
     /// Some are in topics with `offsets = "same"`.
@@ -37,7 +36,6 @@ pub fn choices_after_drop(keeps_offsets: bool) -> &'static str {
 
 /// Why the user has to choose again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Unsettled {
     #[error("{count} records never reached the target; repeat the failback with `--unsent drop`{}", choices_after_drop(*.keeps_offsets))]
     Undecided { count: u64, keeps_offsets: bool },

@@ -9,7 +9,6 @@ use crate::reverse_start::Point;
 
 /// What is known about the partition.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Whereabouts {
     /// The offsets that home has now.
     pub log: Range<i64>,
@@ -39,7 +38,6 @@ pub struct Whereabouts {
 
 /// The offsets of home whose records are not at both clusters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Stretches {
     /// Retention has removed these before they were copied, so they are at neither cluster.
     pub gone: Option<Range<i64>>,

@@ -9,7 +9,6 @@ use crate::{Offsets, Place};
 
 /// The last move of clients to the target.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SwitchPoint {
     pub operation: String,
     /// It was a failover, so the source may have crashed.

@@ -7,7 +7,6 @@ use crate::operation::OperationKind;
 
 /// A configured flow that copies a topic to or from the cluster that a move is to leave, its *origin*.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Link<'a> {
     /// The flow's other cluster.
     pub cluster: &'a str,
@@ -21,7 +20,6 @@ pub struct Link<'a> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum LinkKind {
     /// The flow copies from the origin.
     Outbound,
@@ -67,7 +65,6 @@ pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link
 
 /// A move that has taken the clients of a topic away from a cluster, or is doing so.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Departure<M> {
     pub at_ms: i64,
     /// The cluster and the name that the topic has there, once all clients have arrived.

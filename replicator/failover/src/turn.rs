@@ -5,7 +5,6 @@ use crate::operation::{Operation, OperationKind, Side};
 
 /// What is known about a pair in which no operation is running.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Turn<'a> {
     pub record: Option<&'a ActiveRecord>,
     /// The flow is held, and a failover has stopped the opposite one.

@@ -12,7 +12,6 @@ const MOST_OTHERS: usize = 1_000_000;
 
 /// Takes in the records that a group has not read, and then the records of the other side. Each is represented by a hash.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct UnreadSearch {
     /// The unread records that have not been found.
     wanted: Window,

@@ -6,7 +6,6 @@ use strait_replicator_core::copy::{PartitionLedger, StateName};
 
 /// The offsets of a source partition that a failover has left unsent.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct UnsentRange {
     offsets: Range<i64>,
     log_start: i64,

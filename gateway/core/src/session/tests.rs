@@ -48,9 +48,13 @@ fn session() -> Session {
     let mut arrival = Arrival::default().next([(&orders, REAL_ID, Some(SHOWN_ID))]);
     arrival.cut(Term::FIRST, [((orders.clone(), 0), 100)].into());
     arrival.with_other_offsets.insert(audit);
-    let mut carried = CarriedTransaction::default();
-    (carried.shown, carried.real, carried.last_committed) = ((7, 3), (50, 0), Some(true));
-    carried.ended_with = (7, 2);
+    let mut carried = CarriedTransaction {
+        shown: (7, 3),
+        real: (50, 0),
+        last_committed: Some(true),
+        ended_with: (7, 2),
+        ..CarriedTransaction::default()
+    };
     arrival.note_last_batch(Term::FIRST, (8, 0), &(orders.clone(), 0), LastBatch::new(39, 1_000));
     carried.sequences.insert(orders, [(0, 10)].into());
     arrival.transactions.insert("payments".to_owned(), carried);
@@ -260,9 +264,11 @@ fn clients_are_offered_what_the_gateway_and_both_clusters_support() {
         max_version_level: 2,
         min_version_level: 2,
     };
-    let (mut session, mut offer) = (session(), Offer::default());
-    offer.versions = [(0, (0, 11)), (1, (0, 99)), (24, (0, 5)), (76, (1, 1))].into();
-    offer.features = [("transaction.version".to_owned(), 1)].into();
+    let mut session = session();
+    let offer = Offer {
+        versions: [(0, (0, 11)), (1, (0, 99)), (24, (0, 5)), (76, (1, 1))].into(),
+        features: [("transaction.version".to_owned(), 1)].into(),
+    };
     session.offer = Some(Arc::new(offer));
     let answer = ApiVersionsResponse {
         api_keys: vec![api(0, 0, 13), api(1, 0, 99), api(24, 0, 5), api(68, 0, 1), api(76, 1, 1)],

@@ -128,9 +128,13 @@ async fn move_clients(
     Asked(how): Asked,
     Json(MoveRequest { to, accept_loss, operation }): Json<MoveRequest>,
 ) -> Result<Response, Problem> {
-    let mut asked = AskedMove::default();
-    (asked.to, asked.accepts_loss, asked.author) = (to, accept_loss, how.author);
-    (asked.options, asked.topics) = (operation.options, operation.topics);
+    let asked = AskedMove {
+        to,
+        accepts_loss: accept_loss,
+        author: how.author,
+        options: operation.options,
+        topics: operation.topics,
+    };
     let answer = match how.dry_run {
         true => operations.plan_move(&flow, asked).await.map(|plan| Json(plan).into_response()),
         false => operations.request_move(&flow, asked).await.map(accepted),

@@ -13,7 +13,6 @@ pub type Answer<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + '
 
 /// Which records of one log a read returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct View {
     pub side: Side,
     /// The filters and header changes of the flow from this side apply, so that the records equal their copies.

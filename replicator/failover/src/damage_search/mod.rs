@@ -22,7 +22,6 @@ const SEARCHED_OFFSETS: i64 = 100_000;
 
 /// What Strait has stored about a partition and its flows.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct CopiedPartition {
     /// The first and last offset of each range that the flow has left out on purpose.
     pub left_out: Vec<(i64, i64)>,
@@ -121,8 +120,11 @@ impl<'a, E> Search<'a, E> {
     }
 
     async fn refill_clues(&self, lost_from: i64) -> Result<RefillClues, E> {
-        let (kept, mut clues) = (self.last_shared(lost_from).await?, RefillClues::default());
-        clues.copied = self.logs.translate(Forward, Source, lost_from).await?.offset();
+        let kept = self.last_shared(lost_from).await?;
+        let mut clues = RefillClues {
+            copied: self.logs.translate(Forward, Source, lost_from).await?.offset(),
+            ..RefillClues::default()
+        };
         // Copies behind the last committed record are lost too: a recovery may have aborted them, or written markers in their place.
         let behind_kept = kept.as_ref().filter(|_| !self.partition.keeps_offsets).map(|kept| kept.offset + 1);
         let returned = self.logs.next_original(Back, behind_kept.unwrap_or(lost_from)).await?;

@@ -18,7 +18,6 @@ type LastBatches = BTreeMap<i64, (i16, i32, i64)>;
 /// The start of one term.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Arrival {
     /// By name.
     pub topics: BTreeMap<String, TopicIds>,
@@ -46,7 +45,6 @@ pub struct Arrival {
 
 /// The ids of one topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TopicIds {
     /// The id that clients have always seen.
     #[serde(with = "as_text")]
@@ -58,7 +56,6 @@ pub struct TopicIds {
 
 /// Where the copy of each partition ended at a failover. Later offsets of the lost cluster name records that nobody will read again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Cuts {
     /// The term that the failover has ended.
     pub after: Term,
@@ -70,7 +67,6 @@ pub type Producer = (i64, i16);
 
 /// The last batch that a producer has written to a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LastBatch {
     /// The sequence of its last record.
     pub sequence: i32,
@@ -86,7 +82,6 @@ impl LastBatch {
 
 /// A transactional producer that continues at the new cluster without knowing it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CarriedTransaction {
     /// What the client has.
     pub shown: Producer,
@@ -102,7 +97,6 @@ pub struct CarriedTransaction {
 
 /// The members that Strait has made at the new coordinator for those of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Seats {
     pub generation: i32,
     /// The member id of a seat, by each member id that its client may still be using.

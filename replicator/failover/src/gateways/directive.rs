@@ -18,7 +18,6 @@ const EPOCH_BITS: u32 = 20;
 
 /// The place of a directive among all others. The later one counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Order {
     /// The start of the operation that has given it, or 0 for the first directive, which an instance writes.
     pub operation_started_at_ms: i64,
@@ -30,7 +29,6 @@ pub struct Order {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 #[schema(as = GatewayPhase)]
-#[non_exhaustive]
 pub enum Phase {
     /// They forward everything.
     Serving,
@@ -52,7 +50,6 @@ pub struct Term(u64);
 
 /// The records that hold an [`Arrival`](super::Arrival).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StoredArrival {
     pub(super) operation: String,
     pub(super) parts: usize,
@@ -60,7 +57,6 @@ pub struct StoredArrival {
 
 /// One instruction to all instances. It is never changed, but only followed by another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Directive {
     pub order: Order,
     pub phase: Phase,

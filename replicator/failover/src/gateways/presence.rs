@@ -13,7 +13,6 @@ const FORGOTTEN_AFTER_MS: i64 = 15 * 60_000;
 /// The state of one instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Presence {
     /// Grows with each write, so that others can tell silence on their own clocks.
     pub renewal: u64,

@@ -33,7 +33,6 @@ pub fn is_owner(owner: &str) -> bool {
 #[error(
     "the gateway's record `{name}` in the state topic is missing, damaged, or was written by a later version of Strait: {reason}"
 )]
-#[non_exhaustive]
 pub struct DamagedRecord {
     pub name: String,
     pub reason: String,

@@ -17,7 +17,6 @@ const ENTRY_BYTES: usize = 70;
 
 /// Something that a client has used.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Used {
     Topic(String),
     /// Only JoinGroup has the session timeout and the rebalance timeout.
@@ -29,7 +28,6 @@ pub enum Used {
 
 /// The last use of a name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Use {
     pub at_ms: i64,
     /// The session timeout of a group, or the timeout of a transactional id.
@@ -41,7 +39,6 @@ pub struct Use {
 
 /// What all brokers of a cluster support.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Offer {
     /// The lowest and the highest version, by API key.
     pub versions: BTreeMap<i16, (i16, i16)>,
@@ -52,7 +49,6 @@ pub struct Offer {
 /// The names that clients have used, and what they may be offered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Usage {
     pub topics: BTreeMap<String, Use>,
     pub groups: BTreeMap<String, Use>,

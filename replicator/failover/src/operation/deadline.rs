@@ -20,7 +20,6 @@ const HOLD_LIMIT: Duration = Duration::from_secs(7);
 
 /// The limits of one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Deadline {
     /// How long the step may take without progress.
     pub without_progress: Duration,

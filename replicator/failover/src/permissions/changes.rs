@@ -11,7 +11,6 @@ use super::restated;
 
 /// Literal ACLs, with the names that the topics have at the cluster that clients move to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AclChanges {
     pub added: BTreeSet<TopicAcl>,
     pub removed: BTreeSet<TopicAcl>,
@@ -19,7 +18,6 @@ pub struct AclChanges {
 
 /// What a cluster needs in order to follow [`AclChanges`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Reconciliation {
     pub create: BTreeSet<TopicAcl>,
     pub delete: BTreeSet<TopicAcl>,

@@ -9,7 +9,6 @@ use super::{matcher, restated};
 
 /// The topics of a side, divided by whether opening it gives them their first ACL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FirstAcls {
     pub topics: BTreeSet<String>,
     others: BTreeSet<String>,

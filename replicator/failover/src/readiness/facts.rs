@@ -249,7 +249,6 @@ pub struct PartitionFacts {
 }
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct OpenTransaction {
     pub remote_topic: String,
     pub partition: i32,

@@ -10,7 +10,6 @@ use super::{Check, CheckResult, Level, LossEstimate, Readiness};
 
 /// What one worker has found in its own shards.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct WorkerReadiness {
     pub worker: String,
     pub readiness: Readiness,

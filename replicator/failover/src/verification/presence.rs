@@ -137,7 +137,6 @@ impl Presence {
 
 /// Why a record that was not found need not be lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Doubt {
     /// The start of the target's log was deleted, and may have had the oldest records.
     DeletedStart,

@@ -8,7 +8,6 @@ const NAMES_SHOWN: usize = 5;
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Level {
     Ok,
     /// The flows work, but something is degraded or could not be tested.
@@ -19,7 +18,6 @@ pub enum Level {
 
 /// One thing that was tested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Finding {
     pub level: Level,
     /// The alias of a cluster, or the id of a flow.
@@ -33,7 +31,6 @@ pub struct Finding {
 
 /// A topic that a flow would copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct MatchingTopic {
     pub flow: String,
     pub topic: String,
@@ -43,7 +40,6 @@ pub struct MatchingTopic {
 
 /// Everything that a check found.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Report {
     pub findings: Vec<Finding>,
     pub topics: Vec<MatchingTopic>,

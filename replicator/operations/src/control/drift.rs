@@ -14,7 +14,6 @@ use super::{Control, Known};
 
 /// All changes by REST that the targets store.
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct Drift {
     /// Whether the daemon runs with `--file-wins`.
     pub file_wins: bool,
@@ -26,7 +25,6 @@ pub struct Drift {
 /// What an override does.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, ToSchema, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum OverrideKind {
     /// It replaces the file's value of a key.
     Hides,
@@ -42,7 +40,6 @@ pub enum OverrideKind {
 
 /// One change by REST.
 #[derive(Clone, Debug, Deserialize, Serialize, ToSchema, PartialEq)]
-#[non_exhaustive]
 pub struct Override {
     pub flow: String,
     /// The cluster that stores it, which is the flow's target.

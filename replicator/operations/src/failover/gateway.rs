@@ -14,7 +14,6 @@ use super::way_back::selection_of;
 
 /// The gateway of a pair of clusters.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct GatewayStatus {
     /// The cluster to which the instances are told to forward.
     pub cluster: String,
@@ -33,7 +32,6 @@ pub struct GatewayStatus {
 
 /// One process of a gateway, as it last described itself.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct GatewayInstance {
     pub name: String,
     /// The bootstrap address that it advertises.

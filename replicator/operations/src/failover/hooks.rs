@@ -12,7 +12,6 @@ pub type Hook = Arc<dyn Fn(&HookEvent) -> Result<(), String> + Send + Sync>;
 
 /// What has happened at a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct HookEvent {
     /// `writes_closed`, `writes_opened` or `groups_moved`.
     pub event: &'static str,

@@ -256,11 +256,7 @@ fn changes(steps: &Steps) -> Result<Option<AclChanges>, NotDone> {
         OperationKind::Failover => control.intact_document(&steps.id, FOR_FAILOVER),
         _ => control.document(&steps.id, CHANGES)?.filter(|stored| stored.operation == steps.asked.id),
     };
-    Ok(stored.map(|stored| {
-        let mut changes = AclChanges::default();
-        (changes.added, changes.removed) = (parsed(stored.added), parsed(stored.removed));
-        changes
-    }))
+    Ok(stored.map(|stored| AclChanges { added: parsed(stored.added), removed: parsed(stored.removed) }))
 }
 
 /// What the side that opens needs in order to follow these changes. `present` must not have the ACLs with which the side was closed.

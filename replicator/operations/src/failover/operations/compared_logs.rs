@@ -118,19 +118,21 @@ impl<'a> ComparedLogs<'a> {
     }
 
     fn facts(&self, place: &Place) -> CopiedPartition {
-        let (flow, mut facts) = (&self.leg.flow, CopiedPartition::default());
-        facts.left_out = self.ledger.get(place).cloned().unwrap_or_default();
-        facts.map_begin = self.map_begins.get(place).copied();
+        let flow = &self.leg.flow;
         let remote = (self.leg.remote_topic(&place.0), place.1);
-        facts.opened_at = self.switch_point.end_of(&remote.0, remote.1);
-        facts.copies_lost_from = self.switch_point.short_end(&remote);
-        facts.keeps_offsets = flow.keeps_offsets(&place.0);
-        facts.copies_uncommitted = IsolationLevel::from(flow.isolation) == IsolationLevel::ReadUncommitted;
-        facts.has_anonymous_copies = !flow.has_producer_id();
-        facts.gets_anonymous_copies = !self.back_leg.flow.has_producer_id();
-        facts.got_anonymous_copies = self.got_anonymous_copies;
-        (facts.is_unplanned, facts.moved_at_ms) = (self.switch_point.is_unplanned, self.switch_point.at_ms);
-        facts
+        CopiedPartition {
+            left_out: self.ledger.get(place).cloned().unwrap_or_default(),
+            map_begin: self.map_begins.get(place).copied(),
+            opened_at: self.switch_point.end_of(&remote.0, remote.1),
+            copies_lost_from: self.switch_point.short_end(&remote),
+            keeps_offsets: flow.keeps_offsets(&place.0),
+            copies_uncommitted: IsolationLevel::from(flow.isolation) == IsolationLevel::ReadUncommitted,
+            has_anonymous_copies: !flow.has_producer_id(),
+            gets_anonymous_copies: !self.back_leg.flow.has_producer_id(),
+            got_anonymous_copies: self.got_anonymous_copies,
+            is_unplanned: self.switch_point.is_unplanned,
+            moved_at_ms: self.switch_point.at_ms,
+        }
     }
 }
 

@@ -171,16 +171,18 @@ impl FailoverOperations {
             if stored.as_ref().is_some_and(|stored| stored.id == record.operation) {
                 return None;
             }
-            let mut pair = Remains::default();
-            pair.stored_start_ms = stored.map(|stored| stored.started_at_ms);
-            pair.is_two_way =
-                self.context.applied_flow(&flow.reversed().id()).is_some() && !control.has_derived_flow(flow);
             let role = control.role(&id);
-            (pair.is_flow_held, pair.excluded) = (role.is_held, role.split());
-            pair.has_switch_point_at_source = self
-                .context
-                .intact_switch_point(&flow.reversed().id())
-                .is_some_and(|point| point.operation == record.operation);
+            let pair = Remains {
+                stored_start_ms: stored.map(|stored| stored.started_at_ms),
+                is_two_way: self.context.applied_flow(&flow.reversed().id()).is_some()
+                    && !control.has_derived_flow(flow),
+                is_flow_held: role.is_held,
+                excluded: role.split(),
+                has_switch_point_at_source: self
+                    .context
+                    .intact_switch_point(&flow.reversed().id())
+                    .is_some_and(|point| point.operation == record.operation),
+            };
             record.lost_move(pair, unix_ms())
         };
         if lost().is_none() {
@@ -209,10 +211,11 @@ impl FailoverOperations {
         let has_reversed = (last.kind, last.state) == (OperationKind::Reverse, OperationState::Done);
         let operation = Duty::bearer(last, record, context.reported_operations(&id))?;
         let is_done = |part| self.has_done(&operation, part);
-        let mut since = Aftermath::default();
-        since.is_source_up = !context.is_away(&flow.source);
-        since.is_opened = is_done(GUARDED) || is_done(OPENED) || self.may_have_moved_on(flow, &operation);
-        since.is_closed = is_done(GUARDED) || has_reversed;
+        let since = Aftermath {
+            is_source_up: !context.is_away(&flow.source),
+            is_opened: is_done(GUARDED) || is_done(OPENED) || self.may_have_moved_on(flow, &operation),
+            is_closed: is_done(GUARDED) || has_reversed,
+        };
         Duty::due(&operation, since).map(|duty| (operation, duty))
     }
 

@@ -29,9 +29,12 @@ impl Steps {
         }
         // If the repair cannot be parsed, the step that needs it says so.
         let (target_id, repair) = (target.cluster_id(), self.pending_repair().ok().flatten());
-        let mut ids = SourceIds::default();
-        (ids.found, ids.expected, ids.target) = (&id, source_id.as_deref(), target_id.as_deref());
-        ids.being_repaired = repair.as_ref().map(|repair| repair.source_cluster_id.as_str());
+        let ids = SourceIds {
+            found: &id,
+            expected: source_id.as_deref(),
+            target: target_id.as_deref(),
+            being_repaired: repair.as_ref().map(|repair| repair.source_cluster_id.as_str()),
+        };
         let advice = match ids.identity(&self.asked) {
             Identity::Source => return Ok(()),
             Identity::RebuiltIfUnused if self.is_unused(cluster).await? => return Ok(()),

@@ -30,7 +30,6 @@ const COMPARISON_LIMIT: Duration = Duration::from_secs(15);
 
 /// A move that somebody asks for.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct AskedMove {
     /// The alias of one of the flow's clusters.
     pub to: String,
@@ -106,24 +105,30 @@ impl FailoverOperations {
         if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
         }
-        let (record, mut situation) = (context.active_record(&inbound).ok().flatten(), Situation::default());
-        let record = self.as_seen_by(&topics, record);
-        (situation.record, situation.accepts_loss) = (record.as_ref(), accepts_loss);
-        situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
+        let record = self.as_seen_by(&topics, context.active_record(&inbound).ok().flatten());
+        let have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
-        if is_origin_up {
-            situation.origin = self.inspect_origin(&inbound, situation.record).await;
-        }
+        let origin = match is_origin_up {
+            true => self.inspect_origin(&inbound, record.as_ref()).await,
+            false => Origin::Unreachable,
+        };
         let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
-        situation.is_operation_running = self.running_of(&inbound).is_some();
-        situation.is_destination_copied = self.is_copied_back(&inbound);
-        situation.is_at_rest = (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
-            && self.is_copied_back(&inbound.reversed());
-        situation.has_failed_over_topics = leaving.has_unsent && leaving.split().is_some();
-        situation.undecided_records =
-            role.unsent_records.filter(|_| options.unsent == Unsent::Ask).and_then(|all| {
-                if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, &topics) }
-            });
+        let situation = Situation {
+            record: record.as_ref(),
+            have_never_left,
+            origin,
+            is_operation_running: self.running_of(&inbound).is_some(),
+            is_destination_copied: self.is_copied_back(&inbound),
+            is_at_rest: (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
+                && self.is_copied_back(&inbound.reversed()),
+            has_failed_over_topics: leaving.has_unsent && leaving.split().is_some(),
+            undecided_records: role.unsent_records.filter(|_| options.unsent == Unsent::Ask).and_then(
+                |all| {
+                    if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, &topics) }
+                },
+            ),
+            accepts_loss,
+        };
         let kind = situation.operation_to(&to).ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
@@ -298,12 +303,12 @@ impl FailoverOperations {
     }
 
     fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {
-        let (mut copy_back, ids) =
-            (CopyBack::default(), self.context.control.document_ids(&last.flow, REPORT));
-        copy_back.attempts =
-            ids.iter().rev().take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count();
-        (copy_back.is_running, copy_back.was_aborted_on_request) =
-            (self.is_copied_back(flow), self.was_aborted_on_request(last));
+        let ids = self.context.control.document_ids(&last.flow, REPORT);
+        let copy_back = CopyBack {
+            attempts: ids.iter().rev().take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count(),
+            is_running: self.is_copied_back(flow),
+            was_aborted_on_request: self.was_aborted_on_request(last),
+        };
         copy_back.is_due(last, unix_ms()) && !self.runs(flow)
     }
 }

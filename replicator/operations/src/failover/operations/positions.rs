@@ -121,13 +121,15 @@ async fn choose(
     }
     let is_new_cluster = opposite.stored_topics().await?.is_empty();
     let recreated = recreated_partitions(opposite).await?;
-    let mut of_flow = PartitionFacts::default();
-    of_flow.may_have_unsent = resting.has_unsent || steps.was_two_way()?;
-    of_flow.has_anonymous_copies = !opposite.flow.has_producer_id();
-    of_flow.had_anonymous_copies = steps.context.has_copied_anonymously(&opposite.flow);
-    of_flow.was_copying = starting.was_copying;
-    of_flow.begins_at_latest = lacks_latest_ends(&leg.flow, &*leg.target_state().await?);
-    of_flow.can_recopy = !steps.context.control.is_derived(&leg.flow.id());
+    let of_flow = PartitionFacts {
+        may_have_unsent: resting.has_unsent || steps.was_two_way()?,
+        has_anonymous_copies: !opposite.flow.has_producer_id(),
+        had_anonymous_copies: steps.context.has_copied_anonymously(&opposite.flow),
+        was_copying: starting.was_copying,
+        begins_at_latest: lacks_latest_ends(&leg.flow, &*leg.target_state().await?),
+        can_recopy: !steps.context.control.is_derived(&leg.flow.id()),
+        ..PartitionFacts::default()
+    };
     let returning =
         remote_ends.keys().filter(|remote| of_flow.begins_at_latest || emptied.contains_key(remote));
     let returning = Vec::from_iter(returning.map(home_of));
@@ -274,11 +276,15 @@ pub(super) async fn pass_expired_jump(steps: &Steps, starting: &Starting) -> Res
         else {
             continue;
         };
-        let mut facts = PartitionFacts::default();
-        facts.copied = Some(Point::new(copied.source_offset, copied.target_offset));
-        facts.returned = Some(Point::new(earlier.target_offset, earlier.source_offset));
-        (facts.home_end, facts.remote_start, facts.keeps_offsets) = (*home_end, Some(start), true);
-        facts.switched_at = opened.end_of(&remote.0, remote.1);
+        let facts = PartitionFacts {
+            copied: Some(Point::new(copied.source_offset, copied.target_offset)),
+            returned: Some(Point::new(earlier.target_offset, earlier.source_offset)),
+            home_end: *home_end,
+            remote_start: Some(start),
+            keeps_offsets: true,
+            switched_at: opened.end_of(&remote.0, remote.1),
+            ..PartitionFacts::default()
+        };
         let Some(start) = facts.start() else { continue };
         losses.extend(
             (earlier.source_offset < copied.target_offset)

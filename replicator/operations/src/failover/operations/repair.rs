@@ -142,16 +142,17 @@ impl Steps {
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
             has_topic(&metadata, topic, position.source_topic_id)
         };
-        let (mut source, leftovers) =
-            (SourceSurvey::default(), self.context.leftovers(&leg.flow.reversed())?);
-        source.is_unknown_cluster = leg.stored_topics().await?.is_empty();
-        source.keeps_moved_topic = positions.iter().any(|(place, at)| is_intact(place, at));
-        source.keeps_any_topic = newest_positions(&*leg.target_state().await?, &self.id)
-            .any(|(place, at)| leg.selection().is_of_applications(&place.0) && is_intact(&place, at));
-        source.were_moved_topics_deleted = copied.values().all(|remote| leftovers.contains(remote));
-        source.is_emptied = ends.values().max() == Some(&0)
-            && self.switch_point()?.is_unplanned
-            && leg.is_source_emptied().await?;
+        let leftovers = self.context.leftovers(&leg.flow.reversed())?;
+        let source = SourceSurvey {
+            is_unknown_cluster: leg.stored_topics().await?.is_empty(),
+            keeps_moved_topic: positions.iter().any(|(place, at)| is_intact(place, at)),
+            keeps_any_topic: newest_positions(&*leg.target_state().await?, &self.id)
+                .any(|(place, at)| leg.selection().is_of_applications(&place.0) && is_intact(&place, at)),
+            were_moved_topics_deleted: copied.values().all(|remote| leftovers.contains(remote)),
+            is_emptied: ends.values().max() == Some(&0)
+                && self.switch_point()?.is_unplanned
+                && leg.is_source_emptied().await?,
+        };
         let is_rebuilt = source.is_rebuilt();
         let vanished = &deleted_topics::vanished_around_failover(self, leg, &at_target, &leftovers).await?;
         let recreated = &self.recreated_topics().await?;
@@ -159,11 +160,12 @@ impl Steps {
         for some in positions.chunks(ReadAhead::PARTITIONS) {
             let beyond = &if is_rebuilt { Offsets::new() } else { logs.read_ahead(some).await };
             let searched = read_each(some.to_vec(), |(place, position)| async move {
-                let mut survey = Survey::default();
-                (survey.is_same_topic, survey.end) =
-                    (is_intact(&place, &position), ends.get(&place).copied());
-                survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
-                survey.may_be_wiped = vanished.len() > 1 && vanished.contains(&place.0);
+                let survey = Survey {
+                    is_same_topic: is_intact(&place, &position),
+                    end: ends.get(&place).copied(),
+                    is_copy_recreated: recreated.contains(&leg.remote_topic(&place.0)),
+                    may_be_wiped: vanished.len() > 1 && vanished.contains(&place.0),
+                };
                 let finding = logs
                     .examine(&place, &position, survey.need(is_rebuilt), beyond.get(&place).copied())
                     .await?;

@@ -557,10 +557,13 @@ impl FailoverOperations {
         if let Some(isolated) = isolated.filter(|_| !scoped.is_emergency()) {
             return Err(OperationError::Isolated(isolated.clone()));
         }
-        let (control, mut turn) = (&self.context.control, Turn::default());
-        (turn.record, turn.is_copied_back) = (record, self.is_copied_back(flow));
-        turn.is_held_since_failover = control.role(&id).is_held && control.role(&reverse).has_unsent;
-        turn.is_record_of_way_back = record.is_some_and(|record| control.is_derived(&record.flow()));
+        let control = &self.context.control;
+        let turn = Turn {
+            record,
+            is_copied_back: self.is_copied_back(flow),
+            is_held_since_failover: control.role(&id).is_held && control.role(&reverse).has_unsent,
+            is_record_of_way_back: record.is_some_and(|record| control.is_derived(&record.flow())),
+        };
         let Flow { source, target, .. } = flow;
         let advice = match turn.check(scoped) {
             Ok(()) => return Ok(()),

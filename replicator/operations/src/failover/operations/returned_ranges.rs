@@ -239,9 +239,12 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
         // A partition that was added after the move has no position in the resting flow, and at first none in the other.
         let (position, copied) =
             (positions.get(&place).map_or(0, |one| one.source_offset), copies.get(&remote));
-        let mut facts = AnonymousCopies::default();
-        (facts.position, facts.log_end, facts.is_growing) =
-            (position, log_ends.get(&place).copied(), is_growing);
+        let mut facts = AnonymousCopies {
+            position,
+            log_end: log_ends.get(&place).copied(),
+            is_growing,
+            ..AnonymousCopies::default()
+        };
         let (copied_from, copied_to) = copied.map_or((0, 0), |one| (one.source_offset, one.target_offset));
         facts.may_be_ahead = to_copy.get(&remote) > Some(&copied_from) && facts.log_end > Some(copied_to);
         if let Some(copied) = copied {

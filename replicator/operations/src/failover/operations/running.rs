@@ -133,11 +133,14 @@ impl Steps {
             self.restore(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
-                let mut resting = RestingFlow::default();
-                (resting.exists, resting.is_held) = (true, true);
-                resting.is_settled = !operation.has_lost_result(Step::SettleUnsent);
-                resting.has_unsent =
-                    self.context.control.role(&self.id).has_unsent || findings.unsent_records() > Some(0);
+                let mut resting = RestingFlow {
+                    exists: true,
+                    is_held: true,
+                    is_settled: !operation.has_lost_result(Step::SettleUnsent),
+                    has_unsent: self.context.control.role(&self.id).has_unsent
+                        || findings.unsent_records() > Some(0),
+                    ..RestingFlow::default()
+                };
                 if resting.has_unsent && !resting.is_settled {
                     findings.note_gap(format!(
                         "{} lost the decision about the unsent records of {}, so they are copied even if you dropped or exported them",
@@ -303,14 +306,18 @@ impl Steps {
         let role = control.role(&id);
         let changed = control.flow(&id).map(|desired| desired.changed).unwrap_or_default();
         let corrections = reverse.corrections(|key| changed.contains_key(key));
-        let (repair, mut resting) = (self.pending_repair()?, RestingFlow::default());
-        (resting.exists, resting.is_held, resting.has_unsent) =
-            (existing.is_some(), role.is_held, role.has_unsent);
-        resting.is_inverse = *way_back == WayBack::Inverse;
-        resting.shares_repair = self.asked.is_partial() && !self.splits_way_back();
-        resting.is_target_damaged = repair.is_some();
-        resting.is_target_rebuilt = repair.as_ref().is_some_and(|repair| repair.is_rebuilt);
-        resting.must_refill = repair.is_some_and(|repair| !repair.is_refill_begun);
+        let repair = self.pending_repair()?;
+        let resting = RestingFlow {
+            exists: existing.is_some(),
+            is_held: role.is_held,
+            has_unsent: role.has_unsent,
+            is_inverse: *way_back == WayBack::Inverse,
+            shares_repair: self.asked.is_partial() && !self.splits_way_back(),
+            is_target_damaged: repair.is_some(),
+            is_target_rebuilt: repair.as_ref().is_some_and(|repair| repair.is_rebuilt),
+            must_refill: repair.is_some_and(|repair| !repair.is_refill_begun),
+            ..RestingFlow::default()
+        };
         if let Some(existing) = existing {
             let is_current = role.derived == derived
                 && corrections.is_empty()

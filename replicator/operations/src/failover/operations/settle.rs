@@ -74,21 +74,23 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
 }
 
 async fn examine(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<UnsentRecords, NotDone> {
-    let mut records = UnsentRecords::default();
-    records.count = unsent.iter().map(|one| one.records).sum();
-    records.keeps_offsets = unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic));
-    records.is_compacted = records.count > 0
-        && steps.asked.options.unsent == Unsent::Replay
-        && has_compacted(leg, unsent).await?;
+    let count = unsent.iter().map(|one| one.records).sum();
     let (context, opposite) = (&steps.context, leg.flow.reversed().id());
-    // Behind such copies, a flow resumes at the switch point. It would pass the records that it has not replayed by then.
-    records.is_among_anonymous_copies =
-        context.applied_flow(&opposite).is_some_and(|opposite| !opposite.has_producer_id())
+    Ok(UnsentRecords {
+        count,
+        keeps_offsets: unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)),
+        is_compacted: count > 0
+            && steps.asked.options.unsent == Unsent::Replay
+            && has_compacted(leg, unsent).await?,
+        // Behind such copies, a flow resumes at the switch point. It would pass the records that it has not replayed by then.
+        is_among_anonymous_copies: context
+            .applied_flow(&opposite)
+            .is_some_and(|opposite| !opposite.has_producer_id())
             && (context.control.has_derived_flow(&leg.flow)
                 || !leg.flow.has_producer_id()
-                    && steps.reverse_for(&steps.flow()?).await?.way_back == WayBack::Inverse);
-    records.can_copy_during_move = steps.asked.kind == OperationKind::Failback && leg.flow.has_producer_id();
-    Ok(records)
+                    && steps.reverse_for(&steps.flow()?).await?.way_back == WayBack::Inverse),
+        can_copy_during_move: steps.asked.kind == OperationKind::Failback && leg.flow.has_producer_id(),
+    })
 }
 
 async fn settlement(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<Settlement, NotDone> {

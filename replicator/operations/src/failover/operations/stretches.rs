@@ -50,20 +50,25 @@ pub(super) async fn account(
     let (mut found, mut ended_refills, returning) = (BTreeMap::new(), Vec::new(), OnceCell::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
-        let (sent, received, mut facts) = (sent.get(&place), received.get(&remote), Whereabouts::default());
+        let (sent, received) = (sent.get(&place), received.get(&remote));
         let (start, end) = starts.get(&place).zip(ends.get(&place)).ok_or_else(|| {
             NotDone::not_yet(format!("{source} did not list the offsets of {}-{}", place.0, place.1))
         })?;
-        (facts.log, facts.copied_until, facts.is_unplanned) =
-            (*start..*end, copied_until, opened.is_unplanned);
-        facts.is_damaged = repair.is_some_and(|repair| repair.damage(&place).is_some());
-        facts.sent = sent.map(|at| Point::new(at.source_offset, at.target_offset));
-        facts.refills_until = sent.map_or(0, |at| at.refill().end);
-        facts.received = received.map(|at| Point::new(at.target_offset, at.source_offset));
-        facts.is_receiving =
-            receiving.as_ref().is_some_and(|selection| selection.selects(&remote.0).is_selected());
-        facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
-        facts.arrived_at = arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1));
+        let mut facts = Whereabouts {
+            log: *start..*end,
+            copied_until,
+            is_unplanned: opened.is_unplanned,
+            is_damaged: repair.is_some_and(|repair| repair.damage(&place).is_some()),
+            sent: sent.map(|at| Point::new(at.source_offset, at.target_offset)),
+            refills_until: sent.map_or(0, |at| at.refill().end),
+            received: received.map(|at| Point::new(at.target_offset, at.source_offset)),
+            is_receiving: receiving
+                .as_ref()
+                .is_some_and(|selection| selection.selects(&remote.0).is_selected()),
+            has_anonymous_copies: opposite.as_ref().is_some_and(|flow| !flow.has_producer_id()),
+            arrived_at: arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1)),
+            ..Whereabouts::default()
+        };
         // A configured flow can have run after its target was opened, so only a loss that it or the failover has noticed counts, unless
         // the target has lost its position too.
         let opened_at =

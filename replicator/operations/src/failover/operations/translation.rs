@@ -96,16 +96,19 @@ impl Translation {
     }
 
     fn facts(&self, place: &Place) -> Arrival {
-        let mut facts = Arrival::default();
-        facts.lost_from = self.lost_from(&self.arrival(place));
-        facts.is_counterpart_recreated = self.recreated.contains(&place.0);
-        facts.has_second_path = self.second_paths.contains(&self.arrival(place).0);
-        facts.is_filtered = self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
-        facts.was_counterpart_incomplete =
-            self.switch_point.as_ref().is_some_and(|point| {
-                point.short_end(place).is_some() || point.is_unplanned && facts.is_filtered
-            }) || self.truncated.contains(place);
-        facts
+        let is_filtered = self.opposite.flow.record_rules(&self.arrival(place).0).filter_hash() != 0;
+        Arrival {
+            lost_from: self.lost_from(&self.arrival(place)),
+            is_counterpart_recreated: self.recreated.contains(&place.0),
+            has_second_path: self.second_paths.contains(&self.arrival(place).0),
+            is_filtered,
+            was_counterpart_incomplete: self
+                .switch_point
+                .as_ref()
+                .is_some_and(|point| point.short_end(place).is_some() || point.is_unplanned && is_filtered)
+                || self.truncated.contains(place),
+            ..Arrival::default()
+        }
     }
 
     pub(super) async fn landings(&self, asked: &Asked) -> Result<BTreeMap<(Place, i64), Landing>, NotDone> {

@@ -43,7 +43,6 @@ impl Report {
 
 /// The current reports of a flow's other workers.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct OtherWorkers {
     /// Each with its worker and its age.
     pub facts: Vec<(String, ShardFacts, Duration)>,

@@ -85,11 +85,11 @@ impl Writers {
 
     /// The transactions of flows that were open at the last look.
     pub(super) fn open_transactions(&self) -> Vec<OpenTransaction> {
-        let open = self.open.iter().map(|((topic, partition), &(first_offset, since_ms))| {
-            let mut open = OpenTransaction::default();
-            (open.remote_topic, open.partition, open.first_offset, open.since_ms) =
-                (topic.clone(), *partition, first_offset, since_ms);
-            open
+        let open = self.open.iter().map(|((topic, partition), &(first_offset, since_ms))| OpenTransaction {
+            remote_topic: topic.clone(),
+            partition: *partition,
+            first_offset,
+            since_ms,
         });
         open.collect()
     }
