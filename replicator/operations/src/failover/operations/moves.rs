@@ -13,10 +13,9 @@ use tokio::time::timeout;
 use tracing::info;
 
 use super::outcome::NotDone;
-use super::plan::LISTING_LIMIT;
 use super::progress::Leg;
 use super::request::Occasion;
-use super::steps::Steps;
+use super::steps::{LISTING_LIMIT, Steps};
 use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;

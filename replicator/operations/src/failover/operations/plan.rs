@@ -1,7 +1,5 @@
 //! The dry run of an operation.
 
-use std::time::Duration;
-
 use serde::Serialize;
 use strait_failover::admission::Elsewhere;
 use strait_failover::operation::{Operation, OperationKind, Side, Step};
@@ -19,14 +17,11 @@ use utoipa::ToSchema;
 use super::FailoverOperations;
 use super::deleted_topics;
 use super::request::{Asked, Occasion, OperationError};
-use super::steps::Steps;
+use super::steps::{LISTING_LIMIT, Steps};
 use super::third_cluster::Surroundings;
 use super::waiting::{Waiting, last_count};
 
 use crate::failover::way_back::with_moved_topics;
-
-/// How long a request waits for the lists of topics.
-pub(super) const LISTING_LIMIT: Duration = Duration::from_secs(5);
 
 /// What an operation would do.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -192,7 +187,8 @@ impl FailoverOperations {
         }
         warnings.extend(deleted);
         if refused.is_none() {
-            warnings.extend(self.preview_retention(&scoped).await.warnings);
+            let retention = self.preview_retention(&scoped).await;
+            warnings.extend(retention.accepted.into_iter().chain(retention.unknown));
         }
         if refused.is_none() && asked.kind.leaves() == Side::Target && !self.is_copied_back(&known) {
             warnings.extend(self.warning_of_new_cluster(&scoped, &known).await);

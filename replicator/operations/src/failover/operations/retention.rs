@@ -15,9 +15,8 @@ use strait_replicator_flow::flow::config_entry;
 use tokio::time::timeout;
 
 use super::outcome::NotDone;
-use super::plan::LISTING_LIMIT;
 use super::progress::{Leg, listed};
-use super::steps::Steps;
+use super::steps::{LISTING_LIMIT, Steps};
 
 /// A message describes so many differences, and names only the topics of the others.
 const MOST_DESCRIBED: usize = 5;
@@ -32,8 +31,10 @@ struct TopicPair {
 #[derive(Default)]
 pub(super) struct Comparison {
     pub(super) refusal: Option<String>,
-    /// Differences that the user has accepted, and configs that a forced move could not read.
-    pub(super) warnings: Vec<String>,
+    /// Names the differences that the user has accepted.
+    pub(super) accepted: Option<String>,
+    /// Why some topics were not compared.
+    pub(super) unknown: Option<String>,
 }
 
 impl Steps {
@@ -45,14 +46,18 @@ impl Steps {
             Ok(Err(error)) => error.reason,
             Err(_) => format!("the clusters did not answer within {limit:?}"),
         };
-        let warning = format!("it is not known yet whether the move would shorten a retention: {reason}");
-        Comparison { refusal: None, warnings: vec![warning] }
+        let unknown = format!("it is not known yet whether the move would shorten a retention: {reason}");
+        Comparison { unknown: Some(unknown), ..Comparison::default() }
     }
 
     /// Fails if the side that clients move to keeps less than the active side.
     pub(super) async fn check_retention(&self, findings: &mut Findings) -> Result<(), NotDone> {
-        let Comparison { refusal, warnings } = self.compare_retention().await?;
-        warnings.into_iter().for_each(|warning| findings.note(warning));
+        let Comparison { refusal, accepted, unknown } = self.compare_retention().await?;
+        let unforced = unknown.as_ref().filter(|_| !self.asked.options.force).map(|reason| {
+            format!("{reason}; grant Strait DescribeConfigs on the topics, or compare their retention yourself and add --force")
+        });
+        let refusal = refusal.or(unforced);
+        accepted.into_iter().chain(unknown).for_each(|warning| findings.note(warning));
         refusal.map_or(Ok(()), |refusal| Err(NotDone::lasting(refusal)))
     }
 
@@ -108,20 +113,12 @@ impl Steps {
                 Vec::from_iter(flows.iter().map(Flow::id)).join(" and ")
             )
         });
-        let warning = describe(&accepted, (target, source)).map(|(found, _)| {
+        let accepted = describe(&accepted, (target, source)).map(|(found, _)| {
             format!(
                 "{target} deletes records sooner than {source}, which `topic_configs_exclude` allows: {found}"
             )
         });
-        Ok(match unknown {
-            Some(reason) if !self.asked.options.force => Comparison {
-                refusal: refusal.or(Some(format!(
-                    "{reason}. Grant Strait DescribeConfigs on the topics; or compare their retention yourself, and add --force"
-                ))),
-                warnings: Vec::from_iter(warning),
-            },
-            _ => Comparison { refusal, warnings: warning.into_iter().chain(unknown).collect() },
-        })
+        Ok(Comparison { refusal, accepted, unknown })
     }
 
     /// A leg that does not check the ids of its clusters.
@@ -200,7 +197,9 @@ async fn read(
             Ok(configs) if configs.is_empty() => unknown = unreadable(format!("{topic} shows no configs")),
             Ok(configs) => drop(known.insert(topic, configs.into_iter().map(config_entry).collect())),
             Err(error) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}
-            Err(error) if error.code.is_authorization() => unknown = unreadable(format!("{topic}: {error}")),
+            Err(error) if error.code.is_authorization() => {
+                unknown = unreadable(format!("it may not describe the configs of {topic}"))
+            }
             Err(error) => return Err(NotDone::at_cluster(alias, &format!("{topic}: {error}"))),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{OnceLock, PoisonError};
+use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
@@ -26,6 +27,9 @@ use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
+
+/// How long a request waits for the lists of topics.
+pub(super) const LISTING_LIMIT: Duration = Duration::from_secs(5);
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {

@@ -73,7 +73,7 @@ fn a_retention_that_was_raised_at_the_active_side_survives_every_move() -> Resul
     })?;
     await_retention(&pair.west, "east.orders", YEAR)?;
     keep(&pair.east, "orders", YEAR)?;
-    // Strait may have begun the next reverse by itself.
+    // Strait may have begun the next reverse automatically.
     run_move(&pair, "--to east")?;
     await_reverse(&mut pair, "west--east")?;
     await_records(&pair.west, "east.orders", 12)?;
