@@ -47,6 +47,8 @@ pub(crate) enum Symptom {
     /// Consumers were sent to a cluster before their offsets had arrived there.
     GroupSentEarly,
     PermissionsChanged,
+    /// A copy has no ACL at a cluster that is open by default, although its original is closed.
+    CopyIsOpen,
     /// ACLs let an application write to a topic at two clusters, and no alert fires.
     TwoSidesOpen,
     /// An operation opened a cluster while clients were at a third one.

@@ -23,19 +23,32 @@ pub(crate) mod acl {
     pub(crate) const DELETE: i8 = 6;
 }
 
+fn is_about(one: &Acl, topic: &str) -> bool {
+    one.resource_type == acl::TOPIC
+        && match one.pattern_type {
+            acl::PREFIXED => topic.starts_with(&one.resource_name),
+            _ => [topic, "*"].contains(&one.resource_name.as_str()),
+        }
+}
+
+/// East refuses everybody whom no ACL names, and the other clusters refuse nobody if a topic has no ACL.
+fn check_open_copies(facts: &Facts) -> Option<Failure> {
+    let mut at_east = facts.topics.iter().filter(|(_, state)| state.producers_at == Site::East);
+    at_east.find_map(|(topic, _)| {
+        let mut copies = facts.logs.keys().filter(|log| log.site != Site::East && log.is_of(*topic));
+        let open = copies.find(|log| {
+            !facts.acls.get(&log.site).into_iter().flatten().any(|one| is_about(one, &log.name))
+        })?;
+        Some(Failure::new(Symptom::CopyIsOpen, format!("everybody may read {} at {}", open.name, open.site)))
+    })
+}
+
 fn is_allowed(facts: &Facts, site: Site, user: User, name: &str, operation: i8) -> bool {
     let principal = format!("User:{user}");
     let applies = |one: &&Acl| {
-        let is_of_topic = match one.pattern_type {
-            acl::PREFIXED => name.starts_with(&one.resource_name),
-            _ => [name, "*"].contains(&one.resource_name.as_str()),
-        };
         let is_of_user = [&principal, "User:*"].contains(&one.principal.as_str())
             && ["127.0.0.1", "*"].contains(&one.host.as_str());
-        one.resource_type == acl::TOPIC
-            && is_of_topic
-            && is_of_user
-            && [operation, acl::ALL].contains(&one.operation)
+        is_about(one, name) && is_of_user && [operation, acl::ALL].contains(&one.operation)
     };
     let verdicts: BTreeSet<i8> =
         facts.acls.get(&site).into_iter().flatten().filter(applies).map(|one| one.permission).collect();
@@ -49,6 +62,9 @@ fn has_one_writable_side(facts: &Facts) -> bool {
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let mut failures = Vec::from_iter(check_open_sides(facts));
+    if facts.setup.authorizer == Authorizer::OpenByDefault {
+        failures.extend(check_open_copies(facts));
+    }
     for (&topic, state) in
         facts.topics.iter().filter(|(_, state)| state.changed_at.is_some() && has_one_writable_side(facts))
     {

@@ -17,6 +17,15 @@ fn a_move_opens_the_new_side_and_closes_the_old_one() {
 }
 
 #[test]
+fn a_copy_needs_an_acl_at_a_cluster_that_is_open_by_default() {
+    let mut facts = healthy(Topic::Orders);
+    facts.setup.authorizer = crate::history::Authorizer::OpenByDefault;
+    assert_eq!(symptoms(&facts), [Symptom::CopyIsOpen]);
+    allow_writes(&mut facts, West, acl::DENY);
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
 fn a_right_may_be_lacking_only_if_its_grant_was_invisible_and_a_report_says_so() {
     for (is_invisible, is_reported, expected) in [
         (true, true, None),
