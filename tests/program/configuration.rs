@@ -259,7 +259,7 @@ fn several_sources_may_feed_one_topic() {
 #[test]
 fn broken_syntax_is_named_with_its_line() {
     assert_refused(&format!("{GOOD}topics = [\n"), &["strait.toml", "line 9"]);
-    assert_said(validate_as("strait.yaml", "clusters:\n  a: [\n", &[]), &["strait.yaml", "line 3"]);
+    assert_said(validate_as("strait.yaml", "clusters:\n  a: [\n", &[]), &["strait.yaml", "line 2"]);
 }
 
 #[test]

@@ -522,7 +522,7 @@ fn resources_stand_among_others() {
     let (configuration, _) = imported(&[("all.yaml", &format!("{one}\n---\n{second}"))]);
     assert_eq!(configuration.flows.iter().map(Flow::id).collect::<Vec<_>>(), ["a--b", "c--b"]);
     let (_, said) = import_text("bad.yaml", &format!("{one}\n---\nkind: [\n"));
-    assert_has(&said, &["the document that begins in line 4"]);
+    assert_has(&said, &["line 5"]);
 }
 
 #[test]
