@@ -66,7 +66,7 @@ fn text(path: &Path) -> Result<String, Failure> {
 }
 
 fn parse(text: &str) -> Result<Contexts, String> {
-    let value = load::parse(text, config::FileFormat::Toml)?;
+    let value = load::parse_toml(text)?;
     let mut contexts: Contexts = serde_json::from_value(value).map_err(|error| error.to_string())?;
     contexts.current = contexts.current.filter(|name| !name.is_empty());
     Ok(contexts)

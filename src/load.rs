@@ -10,7 +10,6 @@ use strait_replicator::config::{Cluster, Configuration, Problem, USABLE};
 
 use crate::environment::{self, Origins};
 use crate::keys::{self, Kind, former};
-use crate::yaml_limits::YamlBudget;
 use crate::{Failure, input_file, output, references, secret_references, yaml};
 
 /// Reads, merges and checks; nothing has started when it fails.
@@ -20,13 +19,19 @@ pub(crate) fn configuration(path: &Path) -> Result<Configuration, Failure> {
 
 /// The tables of a configuration file as they are written, with unresolved references.
 pub(crate) fn tables(path: &Path) -> Result<Value, Failure> {
-    parse(&text(path)?, format_of(path)?).map_err(|reason| wrong(path, &reason))
+    let text = text(path)?;
+    let tables = match ending(path).as_str() {
+        "toml" => parse_toml(&text),
+        "yaml" | "yml" => yaml::tables(&text),
+        other => Err(format!("unknown file extension `{other}`, expected toml, yaml or yml")),
+    };
+    tables.map_err(|reason| wrong(path, &reason))
 }
 
 /// Checks a TOML text that a REST client sent in place of the daemon's file, which has the tables `own`.
 pub(crate) fn sent_configuration(text: &str, own: &Value) -> Result<Configuration, Failure> {
     let path = Path::new("the submitted file");
-    let value = parse(text, FileFormat::Toml).map_err(|reason| wrong(path, &reason))?;
+    let value = parse_toml(text).map_err(|reason| wrong(path, &reason))?;
     let problems = secret_references::unknown_to_daemon(&value, own);
     if !problems.is_empty() {
         return Err(Failure::WrongInput(message(path, &problems, &Origins::new(), str::to_owned)));
@@ -149,49 +154,23 @@ pub(crate) fn ending(path: &Path) -> String {
     path.extension().and_then(|ending| ending.to_str()).unwrap_or("none").to_lowercase()
 }
 
-/// The tables of each document of a YAML text.
-pub(crate) fn yaml_documents(text: &str) -> Result<Vec<Value>, String> {
-    let (documents, mut budget) = (yaml::documents(text), YamlBudget::default());
-    let parsed = documents.iter().map(|document| {
-        let in_document = |reason| match document.line {
-            1 => reason,
-            line => format!("the document that begins in line {line}: {reason}"),
-        };
-        parse_yaml(document.text, &mut budget).map_err(in_document)
-    });
-    parsed.collect()
-}
-
-/// The tables of a TOML or YAML text.
-pub(crate) fn parse(text: &str, format: FileFormat) -> Result<Value, String> {
-    if format != FileFormat::Yaml {
-        return parse_one(text, format).map_err(|reason| toml_syntax_error(text).unwrap_or(reason));
-    }
-    match yaml::documents(text).as_slice() {
-        [only] => parse_yaml(only.text, &mut YamlBudget::default()),
-        _ => parse_yaml(text, &mut YamlBudget::default()),
-    }
+/// The tables of a TOML text.
+pub(crate) fn parse_toml(text: &str) -> Result<Value, String> {
+    let table = FileFormat::Toml.parse(None, text).map_err(|error| match error.downcast_ref() {
+        Some(error) => toml_syntax_error(text, error),
+        None => error.to_string(),
+    })?;
+    config::Value::from(table).try_deserialize().map_err(|error| error.to_string())
 }
 
 /// Describes a syntax error by its position. The parser's own message quotes the line, which may hold a password.
-fn toml_syntax_error(text: &str) -> Option<String> {
-    let error = text.parse::<toml::Table>().err()?;
-    let Some(span) = error.span() else { return Some(format!("invalid TOML: {}", error.message())) };
+fn toml_syntax_error(text: &str, error: &toml::de::Error) -> String {
+    let Some(span) = error.span() else { return format!("invalid TOML: {}", error.message()) };
     // An error at the end of the file belongs to its last line.
     let before = &text[..text.floor_char_boundary(span.start.min(text.trim_end().len()))];
     let line = before.matches('\n').count() + 1;
     let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
-    Some(format!("invalid TOML at line {line}, column {column}: {}", error.message()))
-}
-
-fn parse_yaml(text: &str, budget: &mut YamlBudget) -> Result<Value, String> {
-    budget.charge(text)?;
-    parse_one(text, FileFormat::Yaml)
-}
-
-fn parse_one(text: &str, format: FileFormat) -> Result<Value, String> {
-    let table = format.parse(None, text).map_err(|error| error.to_string().trim_end().to_owned())?;
-    config::Value::from(table).try_deserialize().map_err(|error| error.to_string())
+    format!("invalid TOML at line {line}, column {column}: {}", error.message())
 }
 
 fn resolve_references(value: &mut Value, path: &str, problems: &mut Vec<Problem>) {
@@ -245,12 +224,4 @@ fn message(path: &Path, problems: &[Problem], origins: &Origins, name_of: impl F
 
 pub(crate) fn wrong(path: &Path, reason: &str) -> Failure {
     Failure::WrongInput(format!("error: {}: {reason}", path.display()))
-}
-
-fn format_of(path: &Path) -> Result<FileFormat, Failure> {
-    match ending(path).as_str() {
-        "toml" => Ok(FileFormat::Toml),
-        "yaml" | "yml" => Ok(FileFormat::Yaml),
-        other => Err(wrong(path, &format!("unknown file extension `{other}`, expected toml, yaml or yml"))),
-    }
 }

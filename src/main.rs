@@ -41,10 +41,8 @@ mod screen;
 mod shared_options;
 // When a command in the foreground ends.
 mod stop;
-// YAML files with several documents.
+// YAML files, read within limits.
 mod yaml;
-// Limits on the nesting and the aliases of YAML.
-mod yaml_limits;
 
 use std::process::ExitCode;
 use std::sync::LazyLock;

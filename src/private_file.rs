@@ -19,7 +19,7 @@ pub(crate) fn create(path: &Path, text: &str) -> Result<(), Failure> {
 
 /// Prints a configuration in TOML. If it holds a secret, and a shell redirects it to a file, that file is closed to others first.
 pub(crate) fn print_configuration(text: &str) -> Result<(), Failure> {
-    let tables = load::parse(text, config::FileFormat::Toml);
+    let tables = load::parse_toml(text);
     if tables.ok().is_none_or(|tables| secret_references::has_plain_secret(&tables)) {
         let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);
         let metadata = out.metadata()?;

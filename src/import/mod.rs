@@ -25,7 +25,7 @@ mod write;
 
 use std::path::{Path, PathBuf};
 
-use crate::{Failure, load, output, properties};
+use crate::{Failure, load, output, properties, yaml};
 use plan::Plan;
 
 pub(crate) use client::{Client, client};
@@ -70,7 +70,7 @@ pub(crate) fn any(paths: &[PathBuf], purpose: Purpose) -> Result<Imported, Failu
                 let text = load::text(path)?;
                 values.push(serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))?);
             }
-            "yaml" | "yml" => values.extend(load::yaml_documents(&load::text(path)?).map_err(wrong)?),
+            "yaml" | "yml" => values.extend(yaml::documents(&load::text(path)?).map_err(wrong)?),
             other => {
                 let reason =
                     format!("unknown file extension `{other}`, expected properties, json, yaml or yml");

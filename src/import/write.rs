@@ -98,7 +98,7 @@ mod tests {
             "flows": [{ "source": "a.b", "target": "west", "topics": ["^(?!x\\.).*"], "replication_factor": 2 }]
         });
         let text = toml(&configuration);
-        let read = crate::load::parse(&text, config::FileFormat::Toml).expect("TOML");
+        let read = crate::load::parse_toml(&text).expect("TOML");
         assert_eq!(read, configuration, "{text}");
     }
 }

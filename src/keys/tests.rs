@@ -28,7 +28,7 @@ fn every_example_is_allowed_and_every_default_too() {
     for key in all() {
         let default = key.default.map(|default| default()).filter(|default| !default.is_null());
         let line = format!("value = {}", key.example);
-        let example = crate::load::parse(&line, config::FileFormat::Toml).expect(key.path)["value"].take();
+        let example = crate::load::parse_toml(&line).expect(key.path)["value"].take();
         for value in default.into_iter().chain([example]) {
             assert_eq!(check::allowed_instead(&value, key), None, "{}: {value}", key.path);
         }

@@ -134,8 +134,7 @@ fn toml(file: &Path) -> Result<String, Failure> {
     let text = load::text(file)?;
     match load::ending(file).as_str() {
         "yaml" | "yml" => {
-            let value =
-                load::parse(&text, config::FileFormat::Yaml).map_err(|reason| load::wrong(file, &reason))?;
+            let value = yaml::tables(&text).map_err(|reason| load::wrong(file, &reason))?;
             toml::to_string(&value).map_err(|error| match yaml::line_before_null(&text) {
                 Some(line) => load::wrong(
                     file,
@@ -144,8 +143,6 @@ fn toml(file: &Path) -> Result<String, Failure> {
                 None => load::wrong(file, &error.to_string()),
             })
         }
-        _ => load::parse(&text, config::FileFormat::Toml)
-            .map(|_| text)
-            .map_err(|reason| load::wrong(file, &reason)),
+        _ => load::parse_toml(&text).map(|_| text).map_err(|reason| load::wrong(file, &reason)),
     }
 }

@@ -77,7 +77,7 @@ pub(super) fn typed(text: &str, kind: Kind) -> Result<Value, String> {
         return Ok(environment::typed(text.to_owned(), kind));
     }
     let parsed = serde_json::from_str(text).ok().or_else(|| {
-        let mut table = load::parse(&format!("value = {text}"), config::FileFormat::Toml).ok()?;
+        let mut table = load::parse_toml(&format!("value = {text}")).ok()?;
         Some(table["value"].take())
     });
     // A pattern may begin with a class of letters.
