@@ -103,7 +103,13 @@ impl AclRules {
     pub(super) fn close_copies(&self, plan: &mut AclPlan, sides: &AclSides<'_>) {
         let (source, target, created) =
             (by_topic(sides.source), by_topic(sides.target), by_topic(plan.create.keys()));
-        let is_public = |topic: &str| sides.is_source_open && !has_any(&source, topic);
+        // A topic that was deleted together with its ACLs has not become public.
+        let existing = BTreeSet::from_iter(sides.topics.iter().map(String::as_str));
+        let is_public = |remote: &str, topic: &str| {
+            sides.is_source_open
+                && !has_any(&source, topic)
+                && (existing.contains(topic) || !has_any(&target, remote))
+        };
         let needs_placeholder = |remote: &str| {
             let placeholder = TopicAcl::placeholder(TopicPattern::literal(remote));
             let is_own = |acl: &TopicAcl| acl.is_for_own_access() && sides.made.contains_key(acl);
@@ -117,8 +123,10 @@ impl AclRules {
                 false => staying.next().is_none() && (has_any(&target, remote) || !has_any(&created, remote)),
             }
         };
-        let closed =
-            sides.copies.iter().filter(|(remote, topic)| !is_public(topic) && needs_placeholder(remote));
+        let closed = sides
+            .copies
+            .iter()
+            .filter(|(remote, topic)| !is_public(remote, topic) && needs_placeholder(remote));
         plan.closed = closed.map(|(remote, topic)| (remote.clone(), topic.clone())).collect();
         for (remote, topic) in &plan.closed {
             let placeholder = TopicAcl::placeholder(TopicPattern::literal(remote));

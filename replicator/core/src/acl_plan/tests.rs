@@ -520,8 +520,11 @@ fn a_copy_has_an_acl_at_every_moment_while_those_of_its_original_come_and_go() {
     assert_eq!(world.target, [read].into());
     // The original is deleted together with its ACL, and the copy remains.
     (world.source, world.topics) = Default::default();
-    world.settle(&rules);
-    assert_eq!(world.target, [placeholder.clone()].into());
+    for is_source_open in [true, true, false] {
+        world.is_source_open = is_source_open;
+        world.settle(&rules);
+        assert_eq!(world.target, [placeholder.clone()].into());
+    }
     world.copies.clear();
     world.has_clients_at = Some("orders");
     world.settle(&rules);

@@ -1,4 +1,4 @@
-//! How many replicas new topics get. A broker's own default is one replica, so it is the last resort.
+//! How many replicas new topics get. Unless somebody has changed it, a broker's default is one replica.
 
 /// What MirrorMaker 2 and Connect give their own topics.
 const USUAL: i16 = 3;
@@ -6,12 +6,17 @@ const USUAL: i16 = 3;
 const CLUSTER_DEFAULT: i16 = -1;
 
 /// The replication factors with which to create a remote topic, each if the target has refused the one before. The original's is tried
-/// even beyond the number of brokers, because Kafka also places replicas on brokers that are down.
-pub fn remote_replicas(replication_factor: i16, of_original: usize, brokers: usize) -> Vec<i16> {
+/// even beyond the number of brokers, because KRaft also places replicas on brokers that are down. A higher default of the target wins,
+/// because its `min.insync.replicas` is made for that.
+pub fn remote_replicas(
+    replication_factor: i16,
+    of_original: usize,
+    (brokers, default): (usize, usize),
+) -> Vec<i16> {
     if replication_factor != CLUSTER_DEFAULT {
         return vec![replication_factor];
     }
-    let counts = [of_original, of_original.min(brokers)].into_iter().filter(|count| *count > 1);
+    let counts = [of_original, of_original.min(brokers)].into_iter().filter(|count| *count > default);
     let mut factors = Vec::from_iter(counts.filter_map(|count| i16::try_from(count).ok()));
     factors.dedup();
     factors.push(CLUSTER_DEFAULT);
@@ -34,16 +39,17 @@ mod tests {
 
     #[test]
     fn a_remote_topic_gets_as_many_of_the_replicas_of_its_original_as_the_target_gives() {
-        for (replication_factor, of_original, brokers, expected) in [
-            (-1, 3, 6, &[3, -1][..]),
-            (-1, 3, 3, &[3, -1]),
-            (-1, 3, 2, &[3, 2, -1]),
-            (-1, 3, 1, &[3, -1]),
-            (-1, 1, 3, &[-1]),
-            (-1, 0, 3, &[-1]),
-            (2, 3, 1, &[2]),
+        for (replication_factor, of_original, target, expected) in [
+            (-1, 3, (6, 1), &[3, -1][..]),
+            (-1, 3, (3, 2), &[3, -1]),
+            (-1, 3, (2, 1), &[3, 2, -1]),
+            (-1, 3, (1, 1), &[3, -1]),
+            (-1, 2, (3, 3), &[-1]),
+            (-1, 1, (3, 1), &[-1]),
+            (-1, 0, (3, 1), &[-1]),
+            (2, 3, (1, 1), &[2]),
         ] {
-            assert_eq!(remote_replicas(replication_factor, of_original, brokers), expected);
+            assert_eq!(remote_replicas(replication_factor, of_original, target), expected);
         }
     }
 

@@ -99,8 +99,8 @@ keys! {
 
         "Topic configs" {
             /// Replication factor of topics that Strait creates at the target. With -1, a remote topic gets that of its original, or
-            /// as many replicas as the target has brokers. The target's default applies if the original has one replica, or if the
-            /// target refuses these numbers.
+            /// as many replicas as the target has brokers. The target's default applies if it is higher, or if the target refuses
+            /// these numbers.
             replication_factor: i16 = -1, range: 1..=32_767, special: Some(-1),
                 allowed: "-1 (as the original), or 1 and more", example: "3", is_live: true;
             /// Copies topic configs to remote topics and keeps them in sync.

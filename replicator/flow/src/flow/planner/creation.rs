@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use strait_client::{BrokerError, NewPartitions, NewTopic};
+use strait_client::{BrokerError, NewPartitions, NewTopic, Topic};
 use strait_replicator_core::topic_plan::{Attempt, ConfigChange, Trial, Verdict, remote_replicas};
 use strait_wire::error_code::ErrorCode;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
 use super::listing::Listing;
+use super::pacing::PATIENCE;
 use super::requests::{MOST_ROUNDS, count};
 use super::{PlanError, Planner};
 use crate::create_topic::is_about_settings;
@@ -46,16 +47,16 @@ impl Planner {
     ) -> Result<Vec<String>, PlanError> {
         let selected = if topics.is_empty() { Vec::new() } else { listing.selected() };
         let originals = BTreeMap::from_iter(selected.into_iter().map(|one| (one.remote, one.topic)));
+        let is_replicated = originals.values().any(|topic| replicas_of(topic) > 1);
+        let default = if is_replicated { self.default_replicas(listing).await } else { None };
+        let target = (listing.target.brokers.len(), default.unwrap_or(1));
         let due = |topic: &NewTopic| {
             self.refused.get(&topic.name).is_none_or(|refused| refused.at.elapsed() >= REFUSED_FOR)
         };
         let wanted = topics.into_iter().filter(due).map(|topic| {
             let trial = Trial::new(topic.configs.clone());
-            // A partition that is being reassigned has more replicas than it will keep.
-            let partitions = originals.get(&topic.name).into_iter().flat_map(|one| one.partitions.values());
-            let of_original = partitions.map(|partition| partition.replicas.len()).min().unwrap_or_default();
-            let factors =
-                remote_replicas(topic.replication_factor, of_original, listing.target.brokers.len());
+            let of_original = originals.get(&topic.name).map_or(1, |original| replicas_of(original));
+            let factors = remote_replicas(topic.replication_factor, of_original, target);
             (topic.name.clone(), TopicTrial { topic, trial, factors: factors.into() })
         });
         let at_once = (self.last_created * GROWTH).clamp(TOPICS_AT_ONCE.0, TOPICS_AT_ONCE.1);
@@ -79,6 +80,20 @@ impl Planner {
         }
         self.last_created = created.len();
         Ok(created)
+    }
+
+    /// The target's `default.replication.factor`, if a broker tells it at once.
+    async fn default_replicas(&self, listing: &Listing) -> Option<usize> {
+        const NAME: &str = "default.replication.factor";
+        let ask = |id| async move {
+            timeout(PATIENCE, self.context.target.describe_broker_configs(id, &[NAME])).await.ok()?.ok()
+        };
+        for id in Vec::from_iter(listing.target.brokers.keys().copied().take(2)) {
+            if let Some(configs) = ask(id).await {
+                return configs.get(NAME)?.parse().ok();
+            }
+        }
+        None
     }
 
     /// One answer; true when the topic is there now.
@@ -171,6 +186,11 @@ impl Planner {
         let now_ms = self.now_ms();
         self.unmade.refuse(topic, setting, change, reason, now_ms);
     }
+}
+
+/// A partition that is being reassigned has more replicas than it will keep.
+fn replicas_of(topic: &Topic) -> usize {
+    topic.partitions.values().map(|partition| partition.replicas.len()).min().unwrap_or_default()
 }
 
 impl TopicTrial {
