@@ -207,6 +207,11 @@ fn is_reserved(topic: &str) -> bool {
     RESERVED.contains(&topic) || topic.starts_with(RESERVED_PREFIX)
 }
 
+/// The pattern that matches only this name.
+pub fn exactly(name: &str) -> String {
+    fancy_regex::escape(name).into_owned()
+}
+
 /// A regular expression that matches whole texts only. Java's look-around, possessive quantifiers, `\Q..\E` and classes
 /// such as `\p{Alnum}` work. As in Java, `\w`, `\d` and `\s` match only ASCII.
 pub fn full_match(pattern: &str) -> Result<Regex, PatternError> {

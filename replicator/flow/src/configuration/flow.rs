@@ -24,7 +24,7 @@ mod topic_settings;
 use serde_json::{Map, Value};
 use strait_replicator_core::rename::{DEFAULT_SEPARATOR, ReplicationPolicy, TopicTemplate};
 use strait_replicator_core::selection::{
-    FlowSelection, PatternError, TopicFilter, full_match, impossible_part,
+    FlowSelection, PatternError, TopicFilter, exactly, full_match, impossible_part,
 };
 use strait_replicator_core::topic_plan::{ConfigRules, DefaultsFrom};
 
@@ -188,6 +188,12 @@ impl Flow {
     /// Whether topics of heartbeats are copied; a custom name would not show where one comes from.
     pub fn copies_heartbeats(&self) -> bool {
         self.copy_heartbeats && matches!(self.rename, Rename::Default | Rename::Identity)
+    }
+
+    /// The patterns of the groups that are not synced. The group of a former replicator is among them, because it is no application.
+    pub fn excluded_groups(&self) -> Vec<String> {
+        let former = Some(&self.import_offsets_from_group).filter(|group| !group.is_empty());
+        self.groups_exclude.iter().cloned().chain(former.map(|group| exactly(group))).collect()
     }
 
     /// Which topics of the source are copied, with the names that `policy` gives them.

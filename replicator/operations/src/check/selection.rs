@@ -32,7 +32,7 @@ pub(super) struct Matches {
 pub(super) fn select(flow: &Flow, source: &Listing) -> Matches {
     let selection = flow.policy().ok().and_then(|policy| flow.selection(policy).ok());
     let (Some(selection), Ok(group_filter)) =
-        (selection, TopicFilter::new(&flow.groups, &flow.groups_exclude))
+        (selection, TopicFilter::new(&flow.groups, &flow.excluded_groups()))
     else {
         return Matches::default();
     };

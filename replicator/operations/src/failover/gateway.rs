@@ -126,7 +126,7 @@ pub(super) fn unfit_topics<'a>(
 
 /// The groups of a gateway's clients that the flow syncs, and the others.
 pub(super) fn synced_groups(flow: &Flow, usage: &Usage) -> (Vec<String>, Vec<String>) {
-    let selection = GroupSelection::new(&flow.groups, &flow.groups_exclude).ok();
+    let selection = GroupSelection::new(&flow.groups, &flow.excluded_groups()).ok();
     let is_synced = |id: &String| {
         selection
             .as_ref()

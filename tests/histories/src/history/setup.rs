@@ -159,7 +159,7 @@ pub(crate) struct Flow {
     pub(crate) takes_over: bool,
 }
 
-/// The default `groups_exclude` matches this name.
+/// No default of `groups_exclude` matches this name.
 pub(crate) const FORMER_GROUP: &str = "connect-replicator";
 
 impl Flow {

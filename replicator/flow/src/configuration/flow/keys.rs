@@ -198,7 +198,7 @@ keys! {
                 allowed: TOPIC_OR_NONE, example: "\"mm2-offsets.east.internal\"";
             /// Consumer group at the source of a former replicator, such as MirrorMaker 1. A
             /// partition without a stored position waits until that group has no members, and resumes at the group's offset,
-            /// corrected by the records that the remote topic has.
+            /// corrected by the records that the remote topic has. That group is never synced.
             import_offsets_from_group: String = String::new(), allowed: "a group id; empty: none", example: "\"mirror-maker\"";
             /// Topic at the target to which Strait writes its positions in MirrorMaker 2's format. After you stop Strait,
             /// MirrorMaker 2 can resume at those offsets.

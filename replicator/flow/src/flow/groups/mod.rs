@@ -136,7 +136,7 @@ impl GroupTask {
     pub(super) fn new(context: GroupContext) -> Result<Self, GroupTaskError> {
         let flow = &context.flow;
         let policy = flow.policy().map_err(GroupTaskError::Configuration)?;
-        let groups = GroupSelection::new(&flow.groups, &flow.groups_exclude)?;
+        let groups = GroupSelection::new(&flow.groups, &flow.excluded_groups())?;
         let topics = flow.selection(policy.clone())?;
         let publisher = flow.checkpoints.then(|| {
             let topic = policy.checkpoints_topic(flow.name_of_source());

@@ -138,7 +138,7 @@ impl Needs {
         topics: &[String],
         acls: Option<&ClusterAcls>,
     ) -> Result<Self, NotDone> {
-        let groups = TopicFilter::new(&flow.groups, &flow.groups_exclude).map_err(NotDone::lasting)?;
+        let groups = TopicFilter::new(&flow.groups, &flow.excluded_groups()).map_err(NotDone::lasting)?;
         let own = cluster_acls::own_principal(&context.control.configuration(), at.0);
         let names = topics.iter().map(String::as_str).collect();
         let applications = Applications { topics: &names, groups: &groups, own_principal: own.as_deref() };

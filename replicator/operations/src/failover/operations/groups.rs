@@ -31,7 +31,8 @@ impl Steps {
     ) -> Result<Vec<Reader>, NotDone> {
         let (flow, alias, cluster) = (self.configured_flow()?, self.alias(side)?, self.cluster(side).await?);
         let failed = |error| NotDone::at_cluster(&alias, &error);
-        let selection = GroupSelection::new(&flow.groups, &flow.groups_exclude).map_err(NotDone::lasting)?;
+        let selection =
+            GroupSelection::new(&flow.groups, &flow.excluded_groups()).map_err(NotDone::lasting)?;
         let mut topics = BTreeSet::from_iter(self.topics_at(side).await?);
         if side == Side::Source {
             topics.extend(self.copies_at_source().await?);

@@ -64,7 +64,7 @@ impl AccessChecker {
                 .as_ref()
                 .ok_or_else(|| format!("{} has an authorizer, but {} has none", flow.target, flow.source))?;
             let groups =
-                TopicFilter::new(&flow.groups, &flow.groups_exclude).map_err(|error| error.to_string())?;
+                TopicFilter::new(&flow.groups, &flow.excluded_groups()).map_err(|error| error.to_string())?;
             let sasl = configured.clusters.get(&flow.source).and_then(|cluster| cluster.sasl.as_ref());
             let own = sasl.and_then(|sasl| sasl.user()).map(|name| format!("User:{name}"));
             Ok(Applications { topics, groups: &groups, own_principal: own.as_deref() }
