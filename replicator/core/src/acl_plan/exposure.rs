@@ -12,8 +12,17 @@ use super::{
     AclOrigin, AclPlan, AclRules, AclSides, ByPattern, Operation, Permission, TopicAcl, TopicPattern,
 };
 
-/// Remote topics, each with the name of its original.
-pub type Copies = BTreeMap<String, String>;
+/// Remote topics, each with its source topic.
+pub type Copies = BTreeMap<String, CopyOf>;
+
+/// The source topic of a remote topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopyOf {
+    pub topic: String,
+    /// The remote topic existed first, and gets records back after a move. Its clients may rely on the target's default, so it is closed
+    /// only if the source topic has an ACL.
+    pub leads_back: bool,
+}
 
 /// What a cluster answers when it is asked for the ACLs of its topics.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,13 +74,13 @@ pub fn exposures(
     default: DefaultAccess,
 ) -> BTreeMap<String, Exposure> {
     let (at_source, at_target) = (source.by_topic(), target.by_topic());
-    let exposure = |remote: &str, topic: &str| {
-        let is_public =
-            default.is_source_open && at_source.as_ref().is_some_and(|acls| !has_any(acls, topic));
+    let exposure = |remote: &str, CopyOf { topic, leads_back }: &CopyOf| {
+        let is_bare = at_source.as_ref().is_some_and(|acls| !has_any(acls, topic));
+        let is_public = is_bare && (default.is_source_open || *leads_back);
         let relies_on_default = |exposure| (!is_public && !default.is_target_closed).then_some(exposure);
         match (source, target, &at_target) {
             (Listed::NoAuthorizer, ..) => None,
-            (_, Listed::NoAuthorizer, _) => Some(Exposure::NoAuthorizer),
+            (_, Listed::NoAuthorizer, _) => (!leads_back).then_some(Exposure::NoAuthorizer),
             (_, _, None) => relies_on_default(Exposure::HiddenAcls),
             (_, _, Some(acls)) if !has_any(acls, remote) => relies_on_default(Exposure::NoAcl),
             (_, _, Some(acls)) => {
@@ -101,15 +110,21 @@ fn is_overridden(deny: &TopicAcl, target: &ByPattern<'_, TopicAcl>, remote: &str
 impl AclRules {
     /// Changes a plan so that each copy has an ACL at every moment, even if the target refuses a part of the plan.
     pub(super) fn close_copies(&self, plan: &mut AclPlan, sides: &AclSides<'_>) {
-        let (source, target, created) =
-            (by_topic(sides.source), by_topic(sides.target), by_topic(plan.create.keys()));
-        // A topic that was deleted together with its ACLs has not become public.
+        let (source, target) = (by_topic(sides.source), by_topic(sides.target));
+        // A topic that was deleted together with its ACLs has not become more public.
         let existing = BTreeSet::from_iter(sides.topics.iter().map(String::as_str));
-        let is_public = |remote: &str, topic: &str| {
-            sides.is_source_open
-                && !has_any(&source, topic)
-                && (existing.contains(topic) || !has_any(&target, remote))
+        for (remote, _) in sides.copies.iter().filter(|(_, of)| !existing.contains(of.topic.as_str())) {
+            for denial in target.matching(remote).filter(|acl| denies_reading(acl)) {
+                plan.remove.remove(denial);
+            }
+        }
+        let is_public = |remote: &str, of: &CopyOf| {
+            let was_closed = target.matching(remote).any(|acl| sides.made.contains_key(acl));
+            let may_open = sides.is_source_open && existing.contains(of.topic.as_str());
+            !has_any(&source, &of.topic)
+                && (may_open || !was_closed && (sides.is_source_open || of.leads_back))
         };
+        let created = by_topic(plan.create.keys());
         let needs_placeholder = |remote: &str| {
             let placeholder = TopicAcl::placeholder(TopicPattern::literal(remote));
             let is_own = |acl: &TopicAcl| acl.is_for_own_access() && sides.made.contains_key(acl);
@@ -123,11 +138,9 @@ impl AclRules {
                 false => staying.next().is_none() && (has_any(&target, remote) || !has_any(&created, remote)),
             }
         };
-        let closed = sides
-            .copies
-            .iter()
-            .filter(|(remote, topic)| !is_public(remote, topic) && needs_placeholder(remote));
-        plan.closed = closed.map(|(remote, topic)| (remote.clone(), topic.clone())).collect();
+        let closed =
+            sides.copies.iter().filter(|(remote, of)| !is_public(remote, of) && needs_placeholder(remote));
+        plan.closed = closed.map(|(remote, of)| (remote.clone(), of.topic.clone())).collect();
         for (remote, topic) in &plan.closed {
             let placeholder = TopicAcl::placeholder(TopicPattern::literal(remote));
             plan.remove.remove(&placeholder);

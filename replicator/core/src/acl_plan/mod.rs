@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use acl::{ANY_HOST, EVERY_TOPIC, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern};
 pub use by_pattern::ByPattern;
-pub use exposure::{Copies, DefaultAccess, Exposure, Listed, exposures};
+pub use exposure::{Copies, CopyOf, DefaultAccess, Exposure, Listed, exposures};
 use own_access::Patterns;
 pub use own_access::{AccessTest, OwnAccess};
 pub use restriction::Restriction;
@@ -94,7 +94,7 @@ pub struct AclPlan {
     /// ACLs of the source that the target gets in a narrower form or not at all, because it would read them differently.
     pub restricted: BTreeMap<TopicAcl, Restriction>,
     /// The copies that only a placeholder keeps closed, each with the name of its original.
-    pub closed: Copies,
+    pub closed: BTreeMap<String, String>,
 }
 
 impl AclPlan {

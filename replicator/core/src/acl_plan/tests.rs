@@ -484,8 +484,41 @@ fn a_failover_grants_all_operations_unless_an_unenforced_deny_limits_one() {
     assert_eq!(granted(SubnetSupport { at_source: true, at_target: true }), [all].into());
 }
 
+fn copy_of(topic: &str) -> CopyOf {
+    CopyOf { topic: topic.to_owned(), leads_back: false }
+}
+
+#[test]
+fn the_copy_of_a_deleted_topic_keeps_its_denials() {
+    let (read, denial) = (allow(prefixed("or"), Operation::READ), deny(literal("orders"), Operation::READ));
+    let (rules, mut world) = (rules(identity()), guarding(&[read.clone(), denial.clone()]));
+    world.settle(&rules);
+    (world.source, world.topics) = ([read.clone()].into(), vec!["orbits".to_owned()]);
+    world.settle(&rules);
+    assert_eq!(world.target, [read, denial].into());
+}
+
+#[test]
+fn an_original_that_gets_records_back_is_closed_once_their_source_topic_has_had_an_acl() {
+    let (rules, mut world) = (rules(identity()), guarding(&[]));
+    world.copies.values_mut().for_each(|of| of.leads_back = true);
+    world.settle(&rules);
+    assert_eq!(world.target, BTreeSet::new(), "its clients may rely on the default");
+    let placeholder = TopicAcl::placeholder(literal("orders"));
+    let mut from_target = world.clone();
+    from_target.source.insert(placeholder.clone());
+    from_target.copied_to_source.insert(placeholder.clone(), rules.target_cluster_id.clone());
+    from_target.settle(&rules);
+    assert_eq!(from_target.target, [placeholder.clone()].into());
+    for source in [vec![allow(literal("orders"), Operation::READ)], vec![], vec![]] {
+        world.source = source.into_iter().collect();
+        world.settle(&rules);
+    }
+    assert_eq!(world.target, [placeholder].into());
+}
+
 fn guarding(source: &[TopicAcl]) -> World {
-    World { copies: [("orders".to_owned(), "orders".to_owned())].into(), ..World::new(&["orders"], source) }
+    World { copies: [("orders".to_owned(), copy_of("orders"))].into(), ..World::new(&["orders"], source) }
 }
 
 #[test]
@@ -610,7 +643,7 @@ proptest! {
     ) {
         let (rules, mut world) = (rules(policy), World::new(&["or", "x-orders"], &[]));
         let remote = |topic: &String| rules.selection.policy.remote_topic(&rules.source_alias, topic);
-        world.copies = world.topics.iter().map(|topic| (remote(topic), topic.clone())).collect();
+        world.copies = world.topics.iter().map(|topic| (remote(topic), copy_of(topic))).collect();
         for (source, is_source_open) in history {
             (world.source, world.is_source_open) = (source, is_source_open);
             world.settle(&rules);

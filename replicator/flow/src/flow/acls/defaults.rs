@@ -45,7 +45,8 @@ impl SourceDefault {
         listed: &Listed,
         copies: &Copies,
     ) -> Result<bool, ClientError> {
-        let (Listed::Acls(acls), true) = (listed, listed.lacks_acl(copies.values())) else {
+        let (Listed::Acls(acls), true) = (listed, listed.lacks_acl(copies.values().map(|of| &of.topic)))
+        else {
             return Ok(false);
         };
         if login.allow_everyone_if_no_acl_found {

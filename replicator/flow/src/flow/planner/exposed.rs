@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_failover::way_back::has_moved;
-use strait_replicator_core::acl_plan::{Copies, DefaultAccess, Exposure, exposures};
+use strait_replicator_core::acl_plan::{Copies, CopyOf, DefaultAccess, Exposure, exposures};
 use strait_wire::ids::Uuid;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -102,7 +102,7 @@ impl Planner {
                 Err(_) => Err(format!("that took longer than {COMPARISON_LIMIT:?}")),
             };
             let earlier = std::mem::take(&mut compared.withheld);
-            for (remote, topic) in &pending {
+            for (remote, CopyOf { topic, .. }) in &pending {
                 match found
                     .as_ref()
                     .map(|found| found.get(remote).cloned())
@@ -141,7 +141,7 @@ impl Planner {
         }
     }
 
-    /// Leaves out originals, and topics at which clients work, because the target decides who may use those.
+    /// Leaves out the topics at which clients work, because the target decides who may use those.
     fn guarded<'a>(
         &self,
         listing: &Listing,
@@ -153,12 +153,13 @@ impl Planner {
             listing.target.topics.contains_key(remote)
                 && (active.has_clients_at(remote) || has_moved(selection, topic))
         };
-        let copies = topics.filter(|(topic, remote)| {
-            selection.is_of_applications(topic)
-                && !self.is_original(listing, topic, remote)
-                && !is_in_use(topic, remote)
-        });
-        copies.map(|(topic, remote)| (remote.clone(), topic.clone())).collect()
+        let copies =
+            topics.filter(|(topic, remote)| selection.is_of_applications(topic) && !is_in_use(topic, remote));
+        let of = |topic: &String, remote: &str| CopyOf {
+            topic: topic.clone(),
+            leads_back: self.is_original(listing, topic, remote),
+        };
+        copies.map(|(topic, remote)| (remote.clone(), of(topic, remote.as_str()))).collect()
     }
 
     /// Names one topic, because all of them often have the same reason.
