@@ -36,8 +36,6 @@ pub use server::listener::ListenError;
 pub use server::sasl::{SaslSetupError, TokenKeysError};
 pub use settings::{MetricsDetail, SettingError, Settings};
 pub use state::controller::{LoadError, StrayError};
-/// The former name of `RepairError`.
-pub use state::metadata::RepairError as MendError;
 pub use state::metadata::{BootstrapError, MetadataError, MetadataRecordError, RepairError};
 pub use strait_broker_core::metadata::Finding;
 pub use system::random::NoRandomnessError;

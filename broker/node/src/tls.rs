@@ -147,15 +147,15 @@ fn config(settings: &TlsSettings) -> Result<Arc<ServerConfig>, TlsError> {
             Identity::from_pem("ssl.keystore.key", chain, key, key_password.as_ref())?
         }
     };
-    let mut tls = strait_server::TlsSettings::new(chain, key);
     let versions = [(settings.has_tls_1_3, &TLS13), (settings.has_tls_1_2, &TLS12)];
-    tls.versions = versions.into_iter().filter_map(|(is_on, version)| is_on.then_some(version)).collect();
-    tls.provider = provider(&settings.ciphers)?;
-    tls.clients = match settings.client_auth {
+    let versions = versions.into_iter().filter_map(|(is_on, version)| is_on.then_some(version)).collect();
+    let provider = provider(&settings.ciphers)?;
+    let clients = match settings.client_auth {
         ClientAuth::None => ClientCertificates::None,
         ClientAuth::Requested => ClientCertificates::Requested(roots(&settings.trust)?),
         ClientAuth::Required => ClientCertificates::Required(roots(&settings.trust)?),
     };
+    let tls = strait_server::TlsSettings { chain, key, clients, versions, provider };
     tls.server_config().map_err(|error| match error {
         TlsSetupError::Tls(error) => error.into(),
         TlsSetupError::Verifier(error) => error.into(),

@@ -12,7 +12,6 @@ const FLAGS: u32 = 2 | 8 | 32;
 
 /// Whose tickets are used. What is not set comes from the Kerberos configuration and the environment.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Initiator {
     pub principal: Option<String>,
     /// The library gets and renews tickets with the keys in this file.

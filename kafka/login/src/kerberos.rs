@@ -18,7 +18,6 @@ const NO_SECURITY_LAYER: u8 = 1;
 
 /// A login with Kerberos. The realm and the KDC come from `krb5.conf`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Kerberos {
     /// The first part of the brokers' principals, such as `kafka`.
     pub service: String,
@@ -30,20 +29,16 @@ pub struct Kerberos {
 }
 
 impl Kerberos {
-    pub fn new(service: String) -> Self {
-        Self { service, principal: None, keytab: None, ticket_cache: None }
-    }
-
     /// Tickets from a keytab stay in memory, in a cache for each identity, so that two clusters can have different ones.
     fn initiator(&self) -> Initiator {
         let mut identity = DefaultHasher::new();
         (&self.principal, &self.keytab).hash(&mut identity);
         let own_cache = self.keytab.as_ref().map(|_| format!("MEMORY:strait-{:x}", identity.finish()));
-        let mut initiator = Initiator::default();
-        initiator.principal.clone_from(&self.principal);
-        initiator.keytab = self.keytab.as_ref().map(|file| format!("FILE:{}", file.display()));
-        initiator.ticket_cache = own_cache.or_else(|| self.ticket_cache.clone());
-        initiator
+        Initiator {
+            principal: self.principal.clone(),
+            keytab: self.keytab.as_ref().map(|file| format!("FILE:{}", file.display())),
+            ticket_cache: own_cache.or_else(|| self.ticket_cache.clone()),
+        }
     }
 
     async fn begin(&self, host: &str) -> Result<Credentials, LoginError> {

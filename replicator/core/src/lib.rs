@@ -50,7 +50,3 @@ pub mod lease;
 pub mod ownership;
 // Rate limits.
 pub mod token_bucket;
-
-/// The former name of [`copy`].
-#[doc(hidden)]
-pub use copy as lane;

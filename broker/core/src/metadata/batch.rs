@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use strait_wire::batch::{BatchError, ClosedBatch, DecompressionLimit, Entry, Record, closed_batches, open};
 use strait_wire::codec::{Decoder, Message};
-use strait_wire::metadata_record::{AnyMetadataRecord, MetadataRecordError};
+use strait_wire::metadata_record::{MetadataRecord, MetadataRecordError};
 
 use super::image::ReplayError;
 
@@ -102,11 +102,11 @@ fn records(batch: &ClosedBatch) -> Result<Vec<Record>, LoadError> {
 ///
 /// # Errors
 /// A record is malformed, or of an unknown type or version.
-pub fn decode_batch(batch: &ClosedBatch) -> Result<Vec<(i64, AnyMetadataRecord)>, LoadError> {
+pub fn decode_batch(batch: &ClosedBatch) -> Result<Vec<(i64, MetadataRecord)>, LoadError> {
     if batch.header().attributes.is_control() {
         return Ok(Vec::new());
     }
-    let decode = |Record { offset, value, .. }| match AnyMetadataRecord::decode(value.unwrap_or_default()) {
+    let decode = |Record { offset, value, .. }| match MetadataRecord::decode(value.unwrap_or_default()) {
         Ok(record) => Ok((offset, record)),
         Err(error) => Err(LoadError::at(offset, error)),
     };

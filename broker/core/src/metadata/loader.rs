@@ -1,8 +1,8 @@
 //! Replays committed batches. A transaction becomes visible when it has ended (`MetadataBatchLoader`).
 
 use strait_wire::batch::ClosedBatch;
+use strait_wire::metadata_record::MetadataRecord;
 use strait_wire::metadata_record::control::{KRAFT_VERSION, KRaftVersionRecord};
-use strait_wire::metadata_record::{AnyMetadataRecord, MetadataRecord};
 
 use super::batch::{LoadError, LogPosition, decode_batch, find_control};
 use super::image::{ClusterImage, ReplayError};
@@ -45,22 +45,11 @@ impl MetadataLoader {
             self.before_transaction.iter_mut().for_each(|image| image.kraft_version = record.kraft_version);
         }
         for (offset, record) in decode_batch(batch)? {
-            self.replay_any(record).map_err(|error| LoadError::at(offset, error))?;
+            self.replay(record).map_err(|error| LoadError::at(offset, error))?;
             self.advance(batch, offset + 1);
         }
         self.advance(batch, batch.header().next_offset());
         Ok(())
-    }
-
-    fn replay_any(&mut self, record: AnyMetadataRecord) -> Result<(), ReplayError> {
-        match record {
-            AnyMetadataRecord::Base(record) => self.replay(record),
-            AnyMetadataRecord::UnregisterController(record) => {
-                self.newest.remove_controller(record.controller_id);
-                Ok(())
-            }
-            other => Err(ReplayError::Unsupported(other.name())),
-        }
     }
 
     fn replay(&mut self, record: MetadataRecord) -> Result<(), ReplayError> {

@@ -64,10 +64,6 @@ fn image(records: &[MetadataRecord]) -> ClusterImage {
 }
 
 fn load(loader: &mut MetadataLoader, records: &[MetadataRecord]) -> Result<(), LoadError> {
-    load_any(loader, &records.iter().cloned().map(Into::into).collect::<Vec<_>>())
-}
-
-fn load_any(loader: &mut MetadataLoader, records: &[AnyMetadataRecord]) -> Result<(), LoadError> {
     let mut builder = BatchBuilder::new(Compression::None, 0);
     for record in records {
         builder.push(0, None, Some(&record.encode(record.max_version()).expect("encoded")), &[]);
@@ -242,14 +238,10 @@ fn an_unregistered_controller_leaves_the_image() {
     let register = |controller_id| {
         MetadataRecord::from(RegisterControllerRecord { controller_id, ..Default::default() })
     };
-    let unregister = |controller_id| {
-        let mut record = UnregisterControllerRecord::default();
-        record.controller_id = controller_id;
-        AnyMetadataRecord::from(record)
-    };
+    let unregister = |controller_id| MetadataRecord::from(UnregisterControllerRecord { controller_id });
     let mut loader = MetadataLoader::default();
     load(&mut loader, &[register(4), register(5)]).expect("loaded");
-    load_any(&mut loader, &[unregister(5), unregister(6)]).expect("loaded");
+    load(&mut loader, &[unregister(5), unregister(6)]).expect("loaded");
     assert_eq!(loader.image().controllers().keys().collect::<Vec<_>>(), [&4]);
 }
 

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use strait_broker_core::metadata::{ClusterImage, acl_binding, decode_batch};
 use strait_broker_core::sasl::scram::ScramMechanism;
 use strait_wire::metadata_record::{
-    AccessControlEntryRecord, AnyMetadataRecord, ClientQuotaRecord, ConfigRecord, MetadataRecord,
-    PartitionRecord, RegisterBrokerRecord,
+    AccessControlEntryRecord, ClientQuotaRecord, ConfigRecord, MetadataRecord, PartitionRecord,
+    RegisterBrokerRecord,
 };
 
 use super::Running;
@@ -126,7 +126,7 @@ fn log_rows(generation: &Generation) -> Result<Vec<Vec<Value>>, Damage> {
     let (mut rows, path) = (Vec::new(), generation.path.join(LOG));
     for batch in &generation.log {
         for (offset, record) in decode_batch(batch).map_err(Damage::loading(&path))? {
-            if !matches!(record, AnyMetadataRecord::Base(MetadataRecord::NoOp(_))) {
+            if !matches!(record, MetadataRecord::NoOp(_)) {
                 rows.push(row![offset, time(batch.header().max_timestamp), record.name(), fields(record)]);
             }
         }
@@ -134,12 +134,12 @@ fn log_rows(generation: &Generation) -> Result<Vec<Vec<Value>>, Damage> {
     Ok(rows)
 }
 
-fn fields(mut record: AnyMetadataRecord) -> String {
+fn fields(mut record: MetadataRecord) -> String {
     match &mut record {
-        AnyMetadataRecord::Base(MetadataRecord::UserScramCredential(user)) => {
+        MetadataRecord::UserScramCredential(user) => {
             return format!("name: {:?}, mechanism: {}", user.name, user.mechanism);
         }
-        AnyMetadataRecord::Base(MetadataRecord::Config(config)) => hide_secret(config),
+        MetadataRecord::Config(config) => hide_secret(config),
         _ => {}
     }
     let text = format!("{record:?}");

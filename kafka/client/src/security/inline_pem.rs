@@ -8,7 +8,6 @@ use super::{Secret, SecretSource, SecurityError};
 /// PEM texts that replace the trusted certificates or the identity of a [`TlsConfig`](super::TlsConfig). As in Kafka's
 /// clients, any white space may replace their line breaks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct InlinePem {
     /// The certificates of the trusted authorities.
     pub trusted: Option<String>,

@@ -8,7 +8,6 @@ const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
 
 /// One entry of `sasl.jaas.config`, such as `...PlainLoginModule required username="alice" password="secret";`.
 #[derive(Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LoginModule {
     /// The name of its Java class.
     pub class: String,
@@ -25,7 +24,6 @@ impl fmt::Debug for LoginModule {
 
 /// Why a text is not a list of login modules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum JaasError {
     #[error("the JAAS configuration ends in the middle of a quoted value")]
     OpenQuote,

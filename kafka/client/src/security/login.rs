@@ -26,7 +26,6 @@ pub trait Login: fmt::Debug + Send + Sync {
 }
 
 /// What one authentication sends.
-#[non_exhaustive]
 pub enum Credentials {
     /// For OAUTHBEARER, with SASL extensions (KIP-342).
     Bearer { token: Secret, extensions: BTreeMap<String, String> },

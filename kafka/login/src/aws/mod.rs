@@ -35,7 +35,6 @@ const LONGEST_QUEUE: Duration = Duration::from_secs(5);
 
 /// Which AWS identity logs in. What is not set comes from the environment, as in AWS's SDKs.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct AwsIam {
     /// The cluster's region. By default it comes from a broker's host name, or from `AWS_REGION`.
     pub region: Option<String>,
@@ -51,7 +50,6 @@ pub struct AwsIam {
 
 /// An access key in the configuration.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct AwsAccessKey {
     pub id: SecretSource,
     pub secret: SecretSource,
@@ -59,10 +57,6 @@ pub struct AwsAccessKey {
 }
 
 impl AwsAccessKey {
-    pub fn new(id: SecretSource, secret: SecretSource, session_token: Option<SecretSource>) -> Self {
-        Self { id, secret, session_token }
-    }
-
     fn read(&self) -> Result<Keys, SecurityError> {
         let session_token = self.session_token.as_ref().map(SecretSource::read).transpose()?;
         Ok(Keys { id: self.id.read()?.expose().to_owned(), secret: self.secret.read()?, session_token })
@@ -71,7 +65,6 @@ impl AwsAccessKey {
 
 /// A role to assume.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct AwsRole {
     pub arn: String,
     /// It is part of the principal, which must stay the same when a connection authenticates again.

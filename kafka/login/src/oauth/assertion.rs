@@ -18,7 +18,6 @@ const CLOCK_SKEW_SECONDS: u64 = 60;
 
 /// A JWT by which the client proves its identity to the token endpoint.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum Assertion {
     /// Another program writes it, such as Kubernetes. The file is read for each request.
     File(PathBuf),
@@ -27,7 +26,6 @@ pub enum Assertion {
 
 /// A private key, and the content of the assertions that it signs.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct SigningKey {
     /// PEM. An RSA key signs with RS256, and a P-256 key with ES256.
     pub file: PathBuf,
@@ -40,11 +38,6 @@ pub struct SigningKey {
 }
 
 impl SigningKey {
-    pub fn new(file: PathBuf) -> Self {
-        let lifetime = Duration::from_secs(300);
-        Self { file, password: None, claims: BTreeMap::new(), template_file: None, lifetime }
-    }
-
     fn sign(&self) -> Result<Secret, SecurityError> {
         let pem = SecretSource::File(self.file.clone()).read()?;
         let password = self.password.as_ref().map(SecretSource::read).transpose()?;
@@ -199,8 +192,13 @@ pub(super) mod tests {
         for ((pem, public), algorithm) in [(rsa(), "RS256"), (p256(), "ES256")] {
             std::fs::write(&file, pem).expect("written");
             let claims = [("iss".to_owned(), "strait".to_owned())].into();
-            let key =
-                SigningKey { claims, template_file: Some(template.clone()), ..SigningKey::new(file.clone()) };
+            let key = SigningKey {
+                file: file.clone(),
+                password: None,
+                claims,
+                template_file: Some(template.clone()),
+                lifetime: Duration::from_secs(300),
+            };
             let sign = || verified(key.sign().expect("signed").expose(), &public);
             let [header, claims] = sign();
             assert_eq!(header, json!({ "alg": algorithm, "typ": "JWT", "kid": "k1" }));

@@ -14,7 +14,6 @@ const JWT_ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jw
 
 /// A token endpoint, and how the client proves its identity there.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct TokenEndpoint {
     pub url: String,
     /// The authorities of the endpoint's certificate; by default, those of the system.

@@ -24,7 +24,6 @@ use crate::renewal::{Cache, Caches, Issuer, Lease};
 
 /// Where bearer tokens come from.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum TokenIssuer {
     Endpoint(Box<TokenEndpoint>),
     /// A program that prints a token, and its arguments.

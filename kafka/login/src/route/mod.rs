@@ -13,7 +13,6 @@ pub use proxy::Proxy;
 
 /// A transport over TCP. TLS and the login use the advertised name of a broker, whatever address is dialled.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Route {
     /// From an advertised `host:port` or `host` to the `host:port` or `host` to dial.
     pub address_map: BTreeMap<String, String>,

@@ -29,11 +29,10 @@ const LONGEST_HTTP_HEAD: usize = 16 << 10;
 
 /// A proxy for the connections to brokers.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Proxy {
     url: String,
     /// A user name and its password.
-    pub user: Option<(String, SecretSource)>,
+    user: Option<(String, SecretSource)>,
 }
 
 enum Protocol {
@@ -48,8 +47,8 @@ impl Proxy {
     pub const EXPECTED: &str = "socks5://HOST:PORT or http://HOST:PORT, without a user name or password";
 
     /// With an invalid URL, every connection fails; none bypasses the proxy.
-    pub fn new(url: String) -> Self {
-        Self { url, user: None }
+    pub fn new(url: String, user: Option<(String, SecretSource)>) -> Self {
+        Self { url, user }
     }
 
     /// An invalid URL may contain a password, so it must not be shown.

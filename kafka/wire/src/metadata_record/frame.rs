@@ -7,7 +7,7 @@ use super::{cluster, markers, nodes, security, topics};
 use crate::codec::{DecodeError, Decoder, EncodeError, Encoder, Message, Value};
 use crate::schema::Struct;
 
-pub(super) const FRAME_VERSION: u32 = 1;
+const FRAME_VERSION: u32 = 1;
 
 /// A record of the metadata log that can't be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,8 +20,7 @@ pub enum MetadataRecordError {
 
 macro_rules! metadata_records {
     ($($key:literal $variant:ident($record:ty),)*) => {
-        /// A change of a cluster's metadata, of a type that Kafka 4.3 has. To read the log of a later version, use
-        /// [`AnyMetadataRecord`](super::AnyMetadataRecord).
+        /// A change of a cluster's metadata.
         #[derive(Clone, Debug, PartialEq)]
         pub enum MetadataRecord {
             $($variant($record),)*
@@ -74,11 +73,11 @@ macro_rules! metadata_records {
 }
 
 /// Reads the version of the frame, and the type and version of the record.
-pub(super) fn read_frame(input: &mut Decoder) -> Result<(u32, u32, u32), DecodeError> {
+fn read_frame(input: &mut Decoder) -> Result<(u32, u32, u32), DecodeError> {
     Ok((input.unsigned_varint()?, input.unsigned_varint()?, input.unsigned_varint()?))
 }
 
-pub(super) fn write_frame(key: u32, version: i16, out: &mut Encoder) -> &mut Encoder {
+fn write_frame(key: u32, version: i16, out: &mut Encoder) -> &mut Encoder {
     out.unsigned_varint(FRAME_VERSION);
     out.unsigned_varint(key);
     out.unsigned_varint(version.unsigned_abs().into());
@@ -112,4 +111,29 @@ metadata_records! {
     26 RemoveDelegationToken(security::RemoveDelegationTokenRecord),
     27 RegisterController(nodes::RegisterControllerRecord),
     28 ClearElr(topics::ClearElrRecord),
+    29 UnregisterController(nodes::UnregisterControllerRecord),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn decode(bytes: &'static [u8]) -> Result<MetadataRecord, MetadataRecordError> {
+        MetadataRecord::decode(Bytes::from_static(bytes))
+    }
+
+    #[test]
+    fn the_type_and_the_version_precede_the_fields() {
+        let bytes = &[1, 29, 0, 0, 0, 0, 5, 0];
+        let record = MetadataRecord::from(nodes::UnregisterControllerRecord { controller_id: 5 });
+        assert_eq!(record.encode(0).expect("encoded"), bytes[..]);
+        assert_eq!(decode(bytes), Ok(record));
+    }
+
+    #[test]
+    fn unknown_and_truncated_records_are_refused() {
+        assert_eq!(decode(&[1, 29, 1, 0]), Err(MetadataRecordError::Unknown { key: 29, version: 1 }));
+        assert_eq!(decode(&[1, 99, 0, 0]), Err(MetadataRecordError::Unknown { key: 99, version: 0 }));
+        assert!(matches!(decode(&[1, 29, 0, 0]), Err(MetadataRecordError::Malformed(_))));
+    }
 }

@@ -8,10 +8,7 @@ mod security;
 mod topics;
 // Any of them, with type and version before it.
 mod frame;
-// The same with the types that Kafka added after 4.3.
-mod any;
 
-pub use any::AnyMetadataRecord;
 pub use cluster::{
     ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord, ProducerIdsRecord,
     ZkMigrationStateRecord,

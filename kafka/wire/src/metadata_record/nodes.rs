@@ -137,7 +137,6 @@ pub struct ControllerFeature {
 /// Removes the registration of a controller. Controllers write it from `metadata.version` 4.4-IV2 on.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[message(key = 29, versions = "0", flexible = "0+")]
-#[non_exhaustive]
 pub struct UnregisterControllerRecord {
     #[field(versions = "0+")]
     pub controller_id: i32,

@@ -15,7 +15,7 @@ use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Message, Request, Value};
 use strait_wire::consumer_protocol::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use strait_wire::message::{RequestVisitor, visit_requests};
-use strait_wire::metadata_record::{AnyMetadataRecord, control};
+use strait_wire::metadata_record::{MetadataRecord, control};
 use strait_wire::principal::DefaultPrincipalData;
 use strait_wire::schema::Struct;
 
@@ -54,8 +54,8 @@ fn definitions(version: &str) -> BTreeMap<String, Definition> {
 /// Messages that had another name before Kafka 4.1.
 const RENAMED: &[&str] = &["ListConfigResourcesRequest", "ListConfigResourcesResponse"];
 
-/// Kafka 4.4 renamed a field whose released name we keep.
-fn with_released_names(mut definitions: BTreeMap<String, Definition>) -> BTreeMap<String, Definition> {
+/// Kafka 4.4 renamed a field, which has the name of Kafka 4.3 here.
+fn with_names_of_4_3(mut definitions: BTreeMap<String, Definition>) -> BTreeMap<String, Definition> {
     let fields = &mut definitions.get_mut("TxnOffsetCommitRequest").expect("a definition").fields;
     for field in fields.iter_mut().filter(|field| field.name == "generation_id_or_member_epoch") {
         field.name = "generation_id".to_owned();
@@ -64,7 +64,7 @@ fn with_released_names(mut definitions: BTreeMap<String, Definition>) -> BTreeMa
 }
 
 fn check(version: &str, room: Room) {
-    let definitions = with_released_names(definitions(version));
+    let definitions = with_names_of_4_3(definitions(version));
     let mut differences = Vec::new();
     for ours in structs().into_iter().chain(of_members()) {
         match definitions.get(ours.name) {
@@ -95,7 +95,7 @@ fn messages_are_those_of_kafka_4_4_0_in_the_versions_both_know() {
 fn metadata_records_are_all_those_of_kafka_4_4_0() {
     let definitions = definitions("4.4.0");
     let records = definitions.iter().filter(|(name, kafka)| name.ends_with("Record") && kafka.key.is_some());
-    assert_eq!(records.count(), AnyMetadataRecord::schemas().count());
+    assert_eq!(records.count(), MetadataRecord::SCHEMAS.len());
     let others = [
         control::SnapshotHeaderRecord::STRUCT,
         control::SnapshotFooterRecord::STRUCT,
@@ -103,7 +103,7 @@ fn metadata_records_are_all_those_of_kafka_4_4_0() {
         control::VotersRecord::STRUCT,
         DefaultPrincipalData::STRUCT,
     ];
-    let keyed = AnyMetadataRecord::schemas().map(|(key, ours)| (Some(key), ours));
+    let keyed = MetadataRecord::SCHEMAS.iter().copied().map(|(key, ours)| (Some(key), ours));
     for (key, ours) in keyed.chain(others.map(|ours| (None, ours))) {
         let ours = ours.expect("a schema");
         assert_eq!(ours.key, key, "{}", ours.name);

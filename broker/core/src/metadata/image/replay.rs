@@ -35,8 +35,6 @@ pub enum ReplayError {
     NestedTransaction,
     #[error("the record ends a metadata transaction, but none is open")]
     NoTransaction,
-    #[error("this version of Strait cannot apply a metadata record of type {0}")]
-    Unsupported(&'static str),
 }
 
 impl ClusterImage {
@@ -55,6 +53,10 @@ impl ClusterImage {
             Record::UnfenceBroker(record) => self.broker_mut(record.id, record.epoch)?.fenced = false,
             Record::BrokerRegistrationChange(change) => self.change_broker(change)?,
             Record::RegisterController(controller) => self.put_controller(controller),
+            // As in Kafka, a controller that is not registered is ignored.
+            Record::UnregisterController(record) => {
+                drop(Arc::make_mut(&mut self.controllers).remove(&record.controller_id))
+            }
             Record::Topic(topic) => self.add_topic(topic)?,
             Record::RemoveTopic(record) => self.remove_topic(record.topic_id)?,
             Record::Partition(partition) => self.put_partition(partition)?,
@@ -113,11 +115,6 @@ impl ClusterImage {
         controller.end_points.sort_by(|one, other| one.name.cmp(&other.name));
         controller.features.sort_by(|one, other| one.name.cmp(&other.name));
         Arc::make_mut(&mut self.controllers).insert(controller.controller_id, controller);
-    }
-
-    /// As in Kafka, a controller that is not registered is ignored.
-    pub(in crate::metadata) fn remove_controller(&mut self, id: i32) {
-        Arc::make_mut(&mut self.controllers).remove(&id);
     }
 
     fn add_topic(&mut self, TopicRecord { name, topic_id: id }: TopicRecord) -> Result<(), ReplayError> {

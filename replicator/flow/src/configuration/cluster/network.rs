@@ -12,17 +12,13 @@ impl Cluster {
     pub(super) fn route(&self) -> Route {
         let first = self.bootstrap.first().map_or("", String::as_str);
         let host = first.rsplit_once(':').map_or(first, |(host, _)| host);
-        let mut route = Route::default();
-        route.address_map.clone_from(&self.address_map);
-        route.proxy = self.proxy.clone().map(|url| {
-            let password = Secret::source(self.proxy_password.as_ref(), self.proxy_password_file.as_ref());
-            let mut proxy = Proxy::new(url);
-            proxy.user = self.proxy_username.clone().zip(password);
-            proxy
-        });
-        route.login = self.sasl.as_ref().and_then(|sasl| sasl.login(host));
-        route.inline_pem = self.tls.as_ref().map(Tls::inline_pem);
-        route
+        let password = Secret::source(self.proxy_password.as_ref(), self.proxy_password_file.as_ref());
+        Route {
+            address_map: self.address_map.clone(),
+            proxy: self.proxy.clone().map(|url| Proxy::new(url, self.proxy_username.clone().zip(password))),
+            login: self.sasl.as_ref().and_then(|sasl| sasl.login(host)),
+            inline_pem: self.tls.as_ref().map(Tls::inline_pem),
+        }
     }
 
     pub(super) fn validate_network(&self, keys: &mut Keys<'_>) {

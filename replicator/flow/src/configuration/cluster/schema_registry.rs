@@ -68,12 +68,13 @@ impl SchemaRegistry {
     }
 
     fn endpoint(&self) -> Option<TokenEndpoint> {
-        let mut endpoint = TokenEndpoint::new(self.token_endpoint.clone()?);
-        (endpoint.client_id, endpoint.scope) = (self.client_id.clone(), self.scope.clone());
-        endpoint.client_secret =
-            Secret::source(self.client_secret.as_ref(), self.client_secret_file.as_ref());
-        endpoint.trust = self.endpoint_truststore_file.clone().map(|file| Store { file, password: None });
-        Some(endpoint)
+        Some(TokenEndpoint {
+            trust: self.endpoint_truststore_file.clone().map(|file| Store { file, password: None }),
+            client_id: self.client_id.clone(),
+            client_secret: Secret::source(self.client_secret.as_ref(), self.client_secret_file.as_ref()),
+            scope: self.scope.clone(),
+            ..TokenEndpoint::new(self.token_endpoint.clone()?)
+        })
     }
 
     pub(crate) fn truststore(&self) -> Option<Store> {

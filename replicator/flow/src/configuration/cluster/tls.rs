@@ -144,11 +144,11 @@ impl Tls {
     }
 
     pub(super) fn inline_pem(&self) -> InlinePem {
-        let mut inline = InlinePem::default();
-        inline.trusted.clone_from(&self.ca_pem);
-        inline.identity = self.certificate_pem.clone().zip(self.key_pem.as_ref().map(Secret::source_of));
-        inline.key_password = Secret::source(self.key_password.as_ref(), self.key_password_file.as_ref());
-        inline
+        InlinePem {
+            trusted: self.ca_pem.clone(),
+            identity: self.certificate_pem.clone().zip(self.key_pem.as_ref().map(Secret::source_of)),
+            key_password: Secret::source(self.key_password.as_ref(), self.key_password_file.as_ref()),
+        }
     }
 
     pub(super) fn client(&self) -> TlsConfig {

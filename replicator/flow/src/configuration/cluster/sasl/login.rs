@@ -76,60 +76,58 @@ impl Sasl {
     }
 
     fn endpoint(&self) -> TokenEndpoint {
-        let mut endpoint = TokenEndpoint::new(self.token_endpoint.clone().unwrap_or_default());
         let (text, file) =
             (self.endpoint_truststore_password.as_ref(), self.endpoint_truststore_password_file.as_ref());
         let password = Secret::source(text, file);
-        endpoint.trust = self.endpoint_truststore_file.clone().map(|file| Store { file, password });
-        endpoint.client_id.clone_from(&self.client_id);
-        endpoint.client_secret =
-            Secret::source(self.client_secret.as_ref(), self.client_secret_file.as_ref());
-        endpoint.is_url_encoded = self.url_encode_credentials;
-        endpoint.assertion = self
-            .assertion_file
-            .clone()
-            .map(Assertion::File)
-            .or_else(|| self.signing_key().map(Assertion::Signed));
-        endpoint.is_jwt_bearer = self.grant_type == GrantType::JwtBearer;
-        endpoint.scope.clone_from(&self.scope);
-        endpoint.audience.clone_from(&self.audience);
-        endpoint
+        let assertion = self.assertion_file.clone().map(Assertion::File);
+        TokenEndpoint {
+            url: self.token_endpoint.clone().unwrap_or_default(),
+            trust: self.endpoint_truststore_file.clone().map(|file| Store { file, password }),
+            client_id: self.client_id.clone(),
+            client_secret: Secret::source(self.client_secret.as_ref(), self.client_secret_file.as_ref()),
+            is_url_encoded: self.url_encode_credentials,
+            assertion: assertion.or_else(|| self.signing_key().map(Assertion::Signed)),
+            is_jwt_bearer: self.grant_type == GrantType::JwtBearer,
+            scope: self.scope.clone(),
+            audience: self.audience.clone(),
+        }
     }
 
     fn signing_key(&self) -> Option<SigningKey> {
-        let mut key = SigningKey::new(self.assertion_key_file.clone()?);
-        key.password =
-            Secret::source(self.assertion_key_password.as_ref(), self.assertion_key_password_file.as_ref());
-        key.claims.clone_from(&self.assertion_claims);
-        key.template_file.clone_from(&self.assertion_template_file);
-        key.lifetime = Duration::from_millis(self.assertion_lifetime_ms);
-        Some(key)
+        let (text, file) = (self.assertion_key_password.as_ref(), self.assertion_key_password_file.as_ref());
+        Some(SigningKey {
+            file: self.assertion_key_file.clone()?,
+            password: Secret::source(text, file),
+            claims: self.assertion_claims.clone(),
+            template_file: self.assertion_template_file.clone(),
+            lifetime: Duration::from_millis(self.assertion_lifetime_ms),
+        })
     }
 
     fn aws(&self, host: &str) -> AwsIam {
         let source = |secret: &Option<Secret>| secret.as_ref().map(Secret::source_of);
-        let mut iam = AwsIam::default();
-        iam.region = self.aws_region.clone().or_else(|| region_of_host(host).map(str::to_owned));
-        iam.profile.clone_from(&self.aws_profile);
         let key = source(&self.aws_access_key_id).zip(source(&self.aws_secret_access_key));
-        iam.access_key =
-            key.map(|(id, secret)| AwsAccessKey::new(id, secret, source(&self.aws_session_token)));
-        iam.role = self.aws_role_arn.clone().map(|arn| {
-            let mut role = AwsRole::new(arn);
-            role.session_name.clone_from(&self.aws_role_session_name);
-            role.external_id = source(&self.aws_role_external_id);
-            role
-        });
-        iam.sts_region.clone_from(&self.aws_sts_region);
-        iam.sts_endpoint.clone_from(&self.aws_sts_endpoint);
-        iam
+        let session_token = source(&self.aws_session_token);
+        AwsIam {
+            region: self.aws_region.clone().or_else(|| region_of_host(host).map(str::to_owned)),
+            profile: self.aws_profile.clone(),
+            access_key: key.map(|(id, secret)| AwsAccessKey { id, secret, session_token }),
+            role: self.aws_role_arn.clone().map(|arn| AwsRole {
+                arn,
+                session_name: self.aws_role_session_name.clone(),
+                external_id: source(&self.aws_role_external_id),
+            }),
+            sts_region: self.aws_sts_region.clone(),
+            sts_endpoint: self.aws_sts_endpoint.clone(),
+        }
     }
 
     fn kerberos(&self) -> Kerberos {
-        let mut kerberos = Kerberos::new(self.kerberos_service_name.clone());
-        kerberos.principal.clone_from(&self.kerberos_principal);
-        kerberos.keytab.clone_from(&self.kerberos_keytab_file);
-        kerberos.ticket_cache.clone_from(&self.kerberos_ticket_cache);
-        kerberos
+        Kerberos {
+            service: self.kerberos_service_name.clone(),
+            principal: self.kerberos_principal.clone(),
+            keytab: self.kerberos_keytab_file.clone(),
+            ticket_cache: self.kerberos_ticket_cache.clone(),
+        }
     }
 }

@@ -1,6 +1,5 @@
 //! The keys `compression` and `compression_level`.
 
-use serde::de::Error;
 use strait_replicator_core::rewrite::Codec;
 
 use super::{Compression, Flow};
@@ -13,11 +12,8 @@ impl Flow {
     }
 }
 
-/// Refuses level 0, which the flows of earlier versions use to mean `none`, and drops the level of `none`.
+/// Drops the level of `none`.
 pub(super) fn settle(flow: &mut Flow) -> Result<(), serde_json::Error> {
-    if flow.compression_level == Some(0) {
-        return Err(Error::custom("`compression_level`: 0 is not allowed, only 1 to 9"));
-    }
     if flow.compression == Compression::None {
         flow.compression_level = None;
     }
@@ -50,11 +46,5 @@ mod tests {
         let zstd = with(&none, "compression", json!("zstd"));
         assert_eq!(zstd.recompression(), Some(batch::Compression::Zstd.into()));
         assert_eq!(with(&zstd, "compression", json!("none")), none);
-    }
-
-    #[test]
-    fn level_zero_is_refused() {
-        let file = json!({ "source": "east", "target": "west", "compression_level": 0 });
-        assert!(serde_json::from_value::<Flow>(file).is_err());
     }
 }
