@@ -47,8 +47,7 @@ pub use config::ClientConfig;
 pub use connection::{Call, Connection, Pending, open_stream_for};
 pub use consumer::{
     AutoOffsetReset, Consumer, ConsumerConfig, ConsumerError, ConsumerGroupMetadata, ConsumerRecord, GroupId,
-    GroupProtocol, OffsetAndMetadata, Offsets, PendingCommit, RebalanceListener, Strategy,
-    assigned_partitions,
+    GroupProtocol, OffsetAndMetadata, Offsets, Strategy, assigned_partitions,
 };
 pub use encoding::{EncodingError, decode_properties, decode_text};
 pub use error::{BrokerError, ClientError, ConnectionError, UnsupportedApiError};

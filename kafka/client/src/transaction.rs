@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use strait_wire::codec::Message;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use strait_wire::message::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
 };
@@ -27,7 +26,6 @@ use crate::retry::retry;
 /// (KIP-890). Here the epoch stays, so partitions are added first, and older versions are used.
 pub const TRANSACTIONAL_PRODUCE_VERSION: i16 = 11;
 const ADD_PARTITIONS_VERSION: i16 = 3;
-const ADD_OFFSETS_VERSION: i16 = 3;
 const END_VERSION: i16 = 4;
 /// From the next version on the request has fields for two-phase commit.
 const INIT_VERSION: i16 = 5;
@@ -219,18 +217,6 @@ impl TransactionCoordinator {
             v3_and_below_topics: topics.collect(),
             ..AddPartitionsToTxnRequest::default()
         }
-    }
-
-    /// Adds the offsets of a group to the transaction, and begins one if none is open.
-    pub async fn add_offsets(&self, identity: ProducerIdentity, group: &str) -> Result<(), ClientError> {
-        let request = AddOffsetsToTxnRequest {
-            transactional_id: self.transactional_id.clone(),
-            producer_id: identity.producer_id,
-            producer_epoch: identity.producer_epoch,
-            group_id: group.to_owned(),
-        };
-        let code = |response: &AddOffsetsToTxnResponse| check_code(response.error_code, None);
-        self.coordinator.call(&request, ADD_OFFSETS_VERSION, code).await.map(drop)
     }
 
     /// Commits or aborts the transaction. Repeating it after a lost response succeeds.

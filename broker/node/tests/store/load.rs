@@ -144,7 +144,6 @@ pub(crate) async fn committed(client: ClientConfig, topic: &str) -> Vec<Vec<u64>
         .map(|(partition, end)| (partition, end.expect("an end").offset))
         .collect();
     consumer.assign(&partitions).expect("assigned");
-    consumer.seek_to_beginning(&partitions).expect("sought");
     let mut values = vec![Vec::new(); partitions.len()];
     let deadline = tokio::time::Instant::now() + PATIENCE;
     let is_done = |consumer: &Consumer| {

@@ -19,7 +19,6 @@ mod sasl;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use bytes::Bytes;
 use strait_wire::codec::{Request, request_frame};
@@ -82,11 +81,6 @@ impl Connection {
     pub fn is_closed(&self) -> bool {
         self.shared.close_if_silent();
         self.shared.closed.load(Ordering::Acquire)
-    }
-
-    /// The throttle time of the broker's last response.
-    pub fn last_throttle(&self) -> Duration {
-        lock(&self.shared.throttle).last
     }
 
     /// Until when no request is sent because of quotas; `None` while the client is not throttled.

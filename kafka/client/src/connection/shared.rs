@@ -11,7 +11,6 @@ use rustls::pki_types::CertificateDer;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::throttle::Throttle;
 use super::tls::is_refusal;
 use super::transfer::LastTransfer;
 use crate::config::ClientConfig;
@@ -54,7 +53,7 @@ pub(super) struct Shared {
     pub(super) next_correlation: AtomicI32,
     pub(super) in_flight: AtomicUsize,
     pub(super) versions: Mutex<BTreeMap<i16, (i16, i16)>>,
-    pub(super) throttle: Mutex<Throttle>,
+    throttled_until: Mutex<Option<Instant>>,
     pub(super) requests: mpsc::Sender<Queued>,
     pub(super) last_transfer: LastTransfer,
     pub(super) closed: AtomicBool,
@@ -81,7 +80,7 @@ impl Shared {
             next_correlation: AtomicI32::new(0),
             in_flight: AtomicUsize::new(0),
             versions: Mutex::default(),
-            throttle: Mutex::default(),
+            throttled_until: Mutex::default(),
             requests,
             last_transfer: LastTransfer::default(),
             closed: AtomicBool::new(false),
@@ -150,13 +149,12 @@ impl Shared {
 
     pub(super) fn on_throttle(&self, last: Duration) {
         let until = (!last.is_zero()).then(|| Instant::now() + last.min(self.request_timeout));
-        let mut throttle = lock(&self.throttle);
-        throttle.last = last;
-        throttle.until = throttle.until.max(until);
+        let mut throttled_until = lock(&self.throttled_until);
+        *throttled_until = (*throttled_until).max(until);
     }
 
     pub(super) fn throttled_until(&self) -> Option<Instant> {
-        lock(&self.throttle).until.filter(|until| *until > Instant::now())
+        lock(&self.throttled_until).filter(|until| *until > Instant::now())
     }
 }
 

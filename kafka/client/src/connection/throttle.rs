@@ -4,14 +4,6 @@ use std::any::Any;
 use std::time::Duration;
 
 use strait_wire::message;
-use tokio::time::Instant;
-
-/// The throttle time of the last response, and its end.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Throttle {
-    pub(super) last: Duration,
-    pub(super) until: Option<Instant>,
-}
 
 macro_rules! throttled_responses {
     ($($module:ident :: $response:ident,)*) => {

@@ -8,11 +8,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use super::completed_fetch::CompletedFetch;
-use super::config::{AutoOffsetReset, ConsumerConfig};
+use super::config::ConsumerConfig;
 use super::error::ConsumerError;
 use super::events::{Event, Flags, Node};
 use super::group::{Commit, Committer, Group, send_heartbeats};
-use super::listener::{Listener, RebalanceListener};
 use super::nearest_replica::NearestReplicas;
 use super::record::{ConsumerGroupMetadata, Offsets};
 use super::subscription::{FetchState, Position, SubscriptionState};
@@ -29,7 +28,6 @@ pub struct Consumer {
     pub(super) committer: Option<Committer>,
     heartbeats: Option<AbortHandle>,
     pub(super) subscriptions: SubscriptionState,
-    pub(super) listener: Listener,
     pub(super) metadata: Arc<Metadata>,
     pub(super) events: JoinSet<Event>,
     pub(super) nodes: BTreeMap<i32, Node>,
@@ -42,12 +40,12 @@ pub struct Consumer {
 
 /// A commit in progress. Dropping this does not cancel it.
 #[derive(Debug)]
-pub struct PendingCommit {
+pub(super) struct PendingCommit {
     commit: Commit,
 }
 
 impl PendingCommit {
-    pub async fn done(self) -> Result<(), ConsumerError> {
+    pub(super) async fn done(self) -> Result<(), ConsumerError> {
         self.commit.await.unwrap_or(Err(ConsumerError::Closed))
     }
 }
@@ -75,7 +73,6 @@ impl Consumer {
             group,
             heartbeats,
             subscriptions: SubscriptionState::default(),
-            listener: Listener::default(),
             events: JoinSet::new(),
             nodes: BTreeMap::new(),
             nearest: NearestReplicas::default(),
@@ -115,18 +112,6 @@ impl Consumer {
         }
     }
 
-    /// Sets the listener for rebalances. To be called before `subscribe`.
-    pub fn set_rebalance_listener(&mut self, listener: impl RebalanceListener + 'static) {
-        self.listener = Listener::new(listener);
-    }
-
-    /// Leaves the group and removes all partitions.
-    pub async fn unsubscribe(&mut self) {
-        self.leave("the consumer unsubscribed from all topics").await;
-        self.subscriptions.unsubscribe();
-        self.fetched.clear();
-    }
-
     /// Assigns partitions without a group's coordination. Replaces an earlier assignment.
     pub fn assign(&mut self, partitions: &[TopicPartition]) -> Result<(), ConsumerError> {
         self.subscriptions.assign_manually(partitions)?;
@@ -142,36 +127,6 @@ impl Consumer {
     /// Sets the offset of the next record of a partition.
     pub fn seek(&mut self, partition: &TopicPartition, offset: i64) -> Result<(), ConsumerError> {
         self.subscriptions.set_state(partition, FetchState::Fetching(Position { offset, leader_epoch: None }))
-    }
-
-    /// Looked up by the next `poll`.
-    pub fn seek_to_beginning(&mut self, partitions: &[TopicPartition]) -> Result<(), ConsumerError> {
-        self.reset_all(partitions, AutoOffsetReset::Earliest)
-    }
-
-    /// Looked up by the next `poll`.
-    pub fn seek_to_end(&mut self, partitions: &[TopicPartition]) -> Result<(), ConsumerError> {
-        self.reset_all(partitions, AutoOffsetReset::Latest)
-    }
-
-    fn reset_all(&mut self, partitions: &[TopicPartition], to: AutoOffsetReset) -> Result<(), ConsumerError> {
-        partitions
-            .iter()
-            .try_for_each(|partition| self.subscriptions.set_state(partition, FetchState::AwaitReset(to)))
-    }
-
-    /// `poll` returns no records of these partitions until `resume`.
-    pub fn pause(&mut self, partitions: &[TopicPartition]) -> Result<(), ConsumerError> {
-        partitions.iter().try_for_each(|partition| self.subscriptions.pause(partition, true))
-    }
-
-    pub fn resume(&mut self, partitions: &[TopicPartition]) -> Result<(), ConsumerError> {
-        partitions.iter().try_for_each(|partition| self.subscriptions.pause(partition, false))
-    }
-
-    pub fn paused(&self) -> BTreeSet<TopicPartition> {
-        let paused = self.subscriptions.assigned.iter().filter(|(_, assigned)| assigned.paused);
-        paused.map(|(partition, _)| partition.clone()).collect()
     }
 
     /// The next offset of a partition; `None` until `poll` has found it.
@@ -203,16 +158,8 @@ impl Consumer {
         self.begin_commit(offsets, Some(within))?.done().await
     }
 
-    /// Commits the positions of all partitions after all earlier commits, without retries.
-    pub fn commit_async(&self) -> Result<PendingCommit, ConsumerError> {
-        self.commit_offsets_async(self.subscriptions.consumed())
-    }
-
-    pub fn commit_offsets_async(&self, offsets: Offsets) -> Result<PendingCommit, ConsumerError> {
-        self.begin_commit(offsets, None)
-    }
-
-    fn begin_commit(
+    /// Queues a commit behind all earlier ones. It is retried only `within` a time.
+    pub(super) fn begin_commit(
         &self,
         offsets: Offsets,
         within: Option<Duration>,
@@ -226,12 +173,7 @@ impl Consumer {
         Ok(PendingCommit { commit: self.committer()?.commit(group, offsets, within)? })
     }
 
-    /// The committed offsets of these partitions, without those that have none.
-    pub async fn committed(&self, partitions: &[TopicPartition]) -> Result<Offsets, ConsumerError> {
-        self.group()?.committed(Some(partitions)).await
-    }
-
-    /// For a transaction that commits offsets of this consumer.
+    /// This consumer's generation and member id.
     pub fn group_metadata(&self) -> Result<ConsumerGroupMetadata, ConsumerError> {
         Ok(self.group()?.metadata())
     }
@@ -241,7 +183,7 @@ impl Consumer {
         &self.cluster
     }
 
-    /// Commits if that is automatic, calls the listener, and leaves the group, `within` this time.
+    /// Commits if that is automatic, and leaves the group, `within` this time.
     pub async fn close(mut self, within: Duration) -> Result<(), ConsumerError> {
         let deadline = Instant::now() + within;
         let committed = match self.config.commits_automatically() && self.subscriptions.is_group_managed() {
@@ -249,7 +191,7 @@ impl Consumer {
             false => Ok(()),
         };
         let rest = deadline.saturating_duration_since(Instant::now());
-        let _ = timeout(rest, self.leave("the consumer is being closed")).await;
+        let _ = timeout(rest, self.leave()).await;
         committed
     }
 
@@ -266,19 +208,12 @@ impl Consumer {
         }
     }
 
-    async fn leave(&mut self, reason: &str) {
+    async fn leave(&mut self) {
         let Some(group) = self.group.clone().filter(|_| self.subscriptions.is_group_managed()) else {
             return;
         };
-        let owned: Vec<TopicPartition> = self.subscriptions.partitions().into_iter().collect();
-        if !owned.is_empty() {
-            let commits = self.listener.on_revoked(&owned);
-            if let Err(error) = self.commit_offsets(commits).await {
-                tracing::warn!(group = group.id, %error, "failed to commit the offsets that the rebalance listener returned");
-            }
-        }
         self.flags.abort_join();
-        group.leave(reason).await;
+        group.leave("the consumer is being closed").await;
     }
 
     pub(super) fn group(&self) -> Result<&Arc<Group>, ConsumerError> {

@@ -15,9 +15,8 @@ mod subscription;
 mod assignor;
 // Membership in a group.
 mod group;
-// The API and the callbacks.
+// The API.
 mod handle;
-mod listener;
 // The event loop.
 mod events;
 mod metadata;
@@ -33,6 +32,5 @@ pub use assignor::Strategy;
 pub use config::{AutoOffsetReset, ConsumerConfig, GroupId, GroupProtocol};
 pub use error::ConsumerError;
 pub use group::assigned_partitions;
-pub use handle::{Consumer, PendingCommit};
-pub use listener::RebalanceListener;
+pub use handle::Consumer;
 pub use record::{ConsumerGroupMetadata, ConsumerRecord, OffsetAndMetadata, Offsets};

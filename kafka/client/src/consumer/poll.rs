@@ -101,7 +101,7 @@ impl Consumer {
             if assigned.version != fetched.version {
                 continue;
             }
-            if assigned.paused || assigned.pending_revocation || records.len() >= most {
+            if records.len() >= most {
                 self.fetched.push_back(fetched);
                 continue;
             }
@@ -139,7 +139,7 @@ impl Consumer {
             return;
         }
         self.flags.committed = Some(Instant::now());
-        if let Ok(pending) = self.commit_async() {
+        if let Ok(pending) = self.begin_commit(self.subscriptions.consumed(), None) {
             self.flags.committing = true;
             self.events.spawn(async move { Event::AutoCommitted(pending.done().await) });
         }

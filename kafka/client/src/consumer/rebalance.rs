@@ -6,7 +6,7 @@ use super::error::ConsumerError;
 use super::events::Event;
 use super::group::{JoinContext, JoinResult, counts_of, join};
 use super::handle::Consumer;
-use super::subscription::{FetchState, Position, SubscriptionType};
+use super::subscription::SubscriptionType;
 use crate::cluster::TopicPartition;
 
 impl Consumer {
@@ -59,7 +59,8 @@ impl Consumer {
             return;
         }
         if group.state().lost {
-            self.lose(owned);
+            self.subscriptions.assign(BTreeSet::new());
+            self.fetched.clear();
             return;
         }
         let subscribed = self.subscribed_topics();
@@ -75,33 +76,16 @@ impl Consumer {
         self.config.partition_assignment_strategy.iter().all(|strategy| strategy.is_cooperative())
     }
 
-    fn lose(&mut self, lost: BTreeSet<TopicPartition>) {
-        let listed: Vec<TopicPartition> = lost.into_iter().collect();
-        self.listener.on_lost(&listed);
-        self.subscriptions.assign(BTreeSet::new());
-        self.fetched.clear();
-    }
-
-    /// Revokes partitions: stops returning records, commits offsets, then removes them from the assignment.
+    /// Commits offsets if that is automatic, and removes partitions from the assignment.
     async fn revoke(&mut self, revoked: BTreeSet<TopicPartition>) {
         if self.config.commits_automatically()
             && let Err(error) = self.commit().await
         {
             tracing::warn!(%error, "failed to commit offsets before a rebalance");
         }
-        if revoked.is_empty() {
-            return;
-        }
-        self.subscriptions.mark_revoked(&revoked);
-        let listed: Vec<TopicPartition> = revoked.iter().cloned().collect();
-        let commits = self.listener.on_revoked(&listed);
         let kept = self.subscriptions.partitions().difference(&revoked).cloned().collect();
         self.subscriptions.assign(kept);
         self.fetched.retain(|fetched| !revoked.contains(&fetched.partition));
-        // Last, so that a poll that is dropped here does not call the listener again.
-        if let Err(error) = self.commit_offsets(commits).await {
-            tracing::warn!(%error, "failed to commit the rebalance listener's offsets before a rebalance");
-        }
     }
 
     pub(super) fn on_joined(&mut self, outcome: Result<JoinResult, ConsumerError>) {
@@ -127,28 +111,17 @@ impl Consumer {
         self.flags.leader_counts = joined.counts;
         if !revoked.is_empty() {
             // In a cooperative rebalance other members get these partitions with the next one (KIP-429).
-            let listed: Vec<TopicPartition> = revoked.iter().cloned().collect();
-            let mut commits = self.listener.on_revoked(&listed);
             if self.config.commits_automatically() {
-                let consumed = self.subscriptions.consumed();
-                let consumed = consumed.into_iter().filter(|(partition, _)| revoked.contains(partition));
-                consumed.for_each(|(partition, offset)| {
-                    commits.entry(partition).or_insert(offset);
-                });
-            }
-            if let Err(error) = self.commit_offsets_async(commits) {
-                tracing::warn!(group = group.id, %error, "failed to commit offsets after a rebalance");
+                let mut consumed = self.subscriptions.consumed();
+                consumed.retain(|partition, _| revoked.contains(partition));
+                if let Err(error) = self.begin_commit(consumed, None) {
+                    tracing::warn!(group = group.id, %error, "failed to commit offsets after a rebalance");
+                }
             }
             group.request_rejoin("need to revoke partitions and re-join");
         }
         self.fetched.retain(|fetched| !revoked.contains(&fetched.partition));
         self.subscriptions.assign(joined.assignment);
-        for (partition, offset) in self.listener.on_assigned(&added) {
-            // Fails for partitions that are not assigned, which are ignored.
-            let _ = self
-                .subscriptions
-                .set_state(&partition, FetchState::Fetching(Position { offset, leader_epoch: None }));
-        }
         self.flags.wants_refresh |= added.iter().any(|(topic, _)| !self.metadata.topics.contains_key(topic));
     }
 

@@ -44,7 +44,7 @@ impl From<i64> for OffsetAndMetadata {
 /// Offsets by partition.
 pub type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
-/// A consumer as the owner of offsets in a transaction (KIP-447).
+/// A consumer as a member of its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerGroupMetadata {
     pub group_id: String,

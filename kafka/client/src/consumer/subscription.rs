@@ -43,9 +43,6 @@ pub(crate) enum FetchState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PartitionState {
     pub(crate) state: FetchState,
-    pub(crate) paused: bool,
-    /// Revoked by the current rebalance: `poll` returns no more records of it.
-    pub(crate) pending_revocation: bool,
     /// Changes with each seek, so that results of earlier requests are ignored.
     pub(crate) version: u64,
 }
@@ -116,18 +113,10 @@ impl SubscriptionState {
         for partition in partitions {
             self.next_version += 1;
             let version = self.next_version;
-            let fresh = PartitionState {
-                state: FetchState::Initializing,
-                paused: false,
-                pending_revocation: false,
-                version,
-            };
-            self.assigned.entry(partition).or_insert(fresh).pending_revocation = false;
+            self.assigned
+                .entry(partition)
+                .or_insert(PartitionState { state: FetchState::Initializing, version });
         }
-    }
-
-    pub(crate) fn unsubscribe(&mut self) {
-        *self = Self { next_version: self.next_version, ..Self::default() };
     }
 
     pub(crate) fn partitions(&self) -> BTreeSet<TopicPartition> {
@@ -161,17 +150,6 @@ impl SubscriptionState {
         }
     }
 
-    pub(crate) fn pause(&mut self, partition: &TopicPartition, paused: bool) -> Result<(), ConsumerError> {
-        self.get(partition)?.paused = paused;
-        Ok(())
-    }
-
-    pub(crate) fn mark_revoked(&mut self, partitions: &BTreeSet<TopicPartition>) {
-        for partition in partitions {
-            self.assigned.entry(partition.clone()).and_modify(|assigned| assigned.pending_revocation = true);
-        }
-    }
-
     pub(crate) fn position(&self, partition: &TopicPartition) -> Option<Position> {
         match self.assigned.get(partition)?.state {
             FetchState::Fetching(position) => Some(position),
@@ -197,19 +175,14 @@ impl SubscriptionState {
     /// Partitions that can be fetched, with their positions.
     pub(crate) fn fetchable(&self) -> impl Iterator<Item = (&TopicPartition, &PartitionState, Position)> {
         self.assigned.iter().filter_map(|(partition, assigned)| match assigned.state {
-            FetchState::Fetching(position) if !assigned.paused && !assigned.pending_revocation => {
-                Some((partition, assigned, position))
-            }
+            FetchState::Fetching(position) => Some((partition, assigned, position)),
             _ => None,
         })
     }
 
     /// Partitions in some states, with their versions.
     pub(crate) fn in_state(&self, matches: impl Fn(FetchState) -> bool) -> Vec<(TopicPartition, u64)> {
-        let found = self
-            .assigned
-            .iter()
-            .filter(|(_, assigned)| matches(assigned.state) && !assigned.pending_revocation);
+        let found = self.assigned.iter().filter(|(_, assigned)| matches(assigned.state));
         found.map(|(partition, assigned)| (partition.clone(), assigned.version)).collect()
     }
 

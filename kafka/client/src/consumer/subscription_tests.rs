@@ -17,8 +17,8 @@ fn subscription_types_are_exclusive() {
     subscriptions.subscribe_pattern("t.*").expect("a subscription too");
     assert!(subscriptions.subscribe_pattern("t(").is_err());
     assert!(subscriptions.assign_manually(&[partition(0)]).is_err());
-    subscriptions.unsubscribe();
-    subscriptions.assign_manually(&[partition(0)]).expect("after unsubscribe");
+    let mut subscriptions = SubscriptionState::default();
+    subscriptions.assign_manually(&[partition(0)]).expect("the first assignment");
     assert!(subscriptions.subscribe(BTreeSet::new()).is_err());
 }
 
@@ -37,16 +37,11 @@ fn partitions_that_stay_keep_their_position() {
     let mut subscriptions = SubscriptionState::default();
     subscriptions.assign(BTreeSet::from([partition(0), partition(1)]));
     subscriptions.set_state(&partition(1), at(5)).expect("assigned");
-    subscriptions.pause(&partition(1), true).expect("assigned");
     subscriptions.assign(BTreeSet::from([partition(1), partition(2)]));
     assert_eq!(subscriptions.position(&partition(1)).map(|position| position.offset), Some(5));
     assert!(subscriptions.set_state(&partition(0), at(1)).is_err(), "it is not assigned any more");
-    assert_eq!(subscriptions.fetchable().count(), 0, "one is paused, one has no position");
-    subscriptions.pause(&partition(1), false).expect("assigned");
-    assert_eq!(subscriptions.fetchable().count(), 1);
+    assert_eq!(subscriptions.fetchable().count(), 1, "the other has no position");
     assert_eq!(subscriptions.consumed().len(), 1);
-    subscriptions.mark_revoked(&BTreeSet::from([partition(1)]));
-    assert_eq!(subscriptions.fetchable().count(), 0, "it is revoked");
 }
 
 #[test]

@@ -22,7 +22,6 @@ use crate::transaction::TransactionCoordinator;
 #[derive(Debug)]
 pub struct Producer {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) cluster: Cluster,
     pub(crate) coordinator: Option<Arc<TransactionCoordinator>>,
     task: JoinHandle<()>,
 }
@@ -41,8 +40,8 @@ impl Producer {
         let shared = Arc::new(Shared::new(config));
         let coordinator = shared.config.transactional_id.as_ref();
         let coordinator = coordinator.map(|id| Arc::new(TransactionCoordinator::new(cluster.clone(), id)));
-        let task = tokio::spawn(sender::run(shared.clone(), cluster.clone(), coordinator.clone()));
-        Ok(Self { shared, cluster, coordinator, task })
+        let task = tokio::spawn(sender::run(shared.clone(), cluster, coordinator.clone()));
+        Ok(Self { shared, coordinator, task })
     }
 
     /// Appends a record to a batch, after waiting for metadata and memory up to `max.block.ms`. The delivery resolves

@@ -1,28 +1,16 @@
-//! The transactional API of the producer (KIP-98), with offsets of a consumer (KIP-447).
+//! The transactional API of the producer (KIP-98).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_wire::error_code::{ErrorClass, ErrorCode};
-use strait_wire::message::txn_offset_commit::{
-    TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-    TxnOffsetCommitResponse,
-};
+use strait_wire::error_code::ErrorClass;
 
 use super::error::ProducerError;
 use super::handle::Producer;
 use super::transaction_state::Phase;
 use super::verdict::is_fatal;
-use crate::admin::ProducerIdentity;
-use crate::cluster::{Coordinator, CoordinatorKey};
-use crate::consumer::{ConsumerGroupMetadata, Offsets};
-use crate::error::{BrokerError, ClientError};
-use crate::retry::first_final_error;
+use crate::error::ClientError;
 use crate::transaction::{TransactionCoordinator, TransactionResult};
-
-/// From the next version on the commit adds the group to the transaction (KIP-890).
-const OFFSET_COMMIT_VERSION: i16 = 4;
 
 impl Producer {
     /// Fences earlier producers with this transactional id and aborts their open transaction. To be called once, before
@@ -62,33 +50,6 @@ impl Producer {
         self.shared.abort_unsent();
         self.flush().await;
         self.end(TransactionResult::Abort).await
-    }
-
-    /// Commits offsets of the consumer's group with the transaction. Each is that of the next record to read. Fails
-    /// when the consumer is not a member of the group any more; abort the transaction then.
-    pub async fn send_offsets_to_transaction(
-        &self,
-        offsets: Offsets,
-        group: ConsumerGroupMetadata,
-    ) -> Result<(), ProducerError> {
-        let coordinator = self.coordinator()?;
-        let identity = {
-            let mut state = self.shared.state();
-            state.transaction.check_open("committing offsets")?;
-            if offsets.is_empty() {
-                return Ok(());
-            }
-            state.transaction.started = true;
-            state.identity.ok_or(ProducerError::NotTransactional)?
-        };
-        let added = coordinator.add_offsets(identity, &group.group_id).await;
-        added.map_err(|error| self.on_refused(error))?;
-        self.shared.state().transaction.confirmed = true;
-        let key = CoordinatorKey::Group(group.group_id.clone());
-        let request = offsets_request(coordinator.transactional_id(), identity, &offsets, group);
-        let group = Coordinator::new(self.cluster.clone(), key);
-        let committed = group.call(&request, OFFSET_COMMIT_VERSION, first_error).await;
-        committed.map(drop).map_err(|error| self.on_refused(error))
     }
 
     async fn end(&self, result: TransactionResult) -> Result<(), ProducerError> {
@@ -140,52 +101,10 @@ impl Producer {
         if is_late {
             return error;
         }
-        // A fenced consumer fails the transaction, not the producer.
-        let fences =
-            |code: ErrorCode| code.class() == ErrorClass::Fenced && code != ErrorCode::FENCED_INSTANCE_ID;
-        let fenced = error.code().is_some_and(fences);
-        let fatal = fenced || error.code().is_some_and(is_fatal);
+        let fatal = error.code().is_some_and(|code| code.class() == ErrorClass::Fenced || is_fatal(code));
         let mut state = self.shared.state();
         let initializing = matches!(state.transaction.phase, Phase::Uninitialized);
         state.transaction.on_failure(Arc::new(error.clone()), fatal && !initializing);
         state.transaction.failure().unwrap_or(error)
     }
-}
-
-fn offsets_request(
-    transactional_id: &str,
-    identity: ProducerIdentity,
-    offsets: &Offsets,
-    group: ConsumerGroupMetadata,
-) -> TxnOffsetCommitRequest {
-    let mut topics: BTreeMap<&str, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
-    for ((topic, partition_index), committed) in offsets {
-        topics.entry(topic).or_default().push(TxnOffsetCommitRequestPartition {
-            partition_index: *partition_index,
-            committed_offset: committed.offset,
-            committed_leader_epoch: committed.leader_epoch.unwrap_or(-1),
-            committed_metadata: Some(committed.metadata.clone()),
-        });
-    }
-    let topics = topics.into_iter();
-    let topics =
-        topics.map(|(name, partitions)| TxnOffsetCommitRequestTopic { name: name.to_owned(), partitions });
-    TxnOffsetCommitRequest {
-        transactional_id: transactional_id.to_owned(),
-        group_id: group.group_id,
-        producer_id: identity.producer_id,
-        producer_epoch: identity.producer_epoch,
-        generation_id: group.generation_id,
-        member_id: group.member_id,
-        group_instance_id: group.group_instance_id,
-        topics: topics.collect(),
-    }
-}
-
-fn first_error(response: &TxnOffsetCommitResponse) -> Result<(), BrokerError> {
-    let partitions = response.topics.iter().flat_map(|topic| {
-        let name = topic.name.as_str();
-        topic.partitions.iter().map(move |partition| (name, partition.partition_index, partition.error_code))
-    });
-    first_final_error(partitions)
 }

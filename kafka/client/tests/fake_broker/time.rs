@@ -63,7 +63,6 @@ async fn quotas_hold_requests_back() {
     assert_eq!(connection.throttled_until(), None);
     connection.call(&MetadataRequest::default()).await.expect("an answer");
     assert_eq!(started.elapsed(), Duration::ZERO);
-    assert_eq!(connection.last_throttle(), Duration::from_millis(300));
     assert_eq!(connection.throttled_until(), Some(started + Duration::from_millis(300)));
     connection.call(&MetadataRequest::default()).await.expect("an answer");
     let waited = started.elapsed();

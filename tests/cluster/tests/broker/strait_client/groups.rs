@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use strait_client::{
     Consumer, ConsumerError, ConsumerRecord, OffsetAndMetadata, Offsets, Producer, ProducerRecord,
-    RebalanceListener, TopicPartition,
+    TopicPartition,
 };
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::expected;
@@ -17,28 +16,6 @@ use strait_cluster_tests::topic;
 use tokio::runtime::Runtime;
 
 use super::{BOTH, LIMIT, consumer, producer, text};
-
-/// The calls of a listener.
-#[derive(Clone, Default)]
-struct Heard(Arc<Mutex<Vec<(&'static str, usize)>>>);
-
-impl Heard {
-    fn note(&self, what: &'static str, partitions: &[TopicPartition]) {
-        self.0.lock().expect("whole").push((what, partitions.len()));
-    }
-}
-
-impl RebalanceListener for Heard {
-    fn on_partitions_assigned(&mut self, partitions: &[TopicPartition]) -> Vec<(TopicPartition, i64)> {
-        self.note("assigned", partitions);
-        Vec::new()
-    }
-
-    fn on_partitions_revoked(&mut self, partitions: &[TopicPartition]) -> Offsets {
-        self.note("revoked", partitions);
-        Offsets::new()
-    }
-}
 
 /// Polls both until the partitions are assigned as expected, and keeps the records.
 async fn settle(members: &mut [Consumer], shares: &[usize], records: &mut Vec<ConsumerRecord>) {
@@ -70,10 +47,8 @@ fn two_consumers_share_a_group_and_one_leaves() {
 async fn share(kafka: &Kafka, strategy: &str) {
     let settings = [("partition.assignment.strategy", strategy), ("heartbeat.interval.ms", "100")];
     let producer = producer(kafka, &[]);
-    let heard = Heard::default();
     let (mut members, mut records) = (Vec::new(), Vec::new());
     let mut first = consumer(kafka, strategy, &settings);
-    first.set_rebalance_listener(heard.clone());
     first.subscribe(&[strategy]).expect("subscribed");
     members.push(first);
     settle(&mut members, &[6], &mut records).await;
@@ -98,17 +73,6 @@ async fn share(kafka: &Kafka, strategy: &str) {
     }
     let found: BTreeSet<String> = records.iter().map(text).collect();
     assert_eq!((records.len(), found.len()), (1_200, 1_200), "{strategy}: each record once");
-    let heard = heard.0.lock().expect("whole").clone();
-    let expected = match strategy {
-        "cooperative-sticky" => vec![("assigned", 6), ("revoked", 3), ("assigned", 0), ("assigned", 3)],
-        _ => vec![("assigned", 6), ("revoked", 6), ("assigned", 3), ("revoked", 3), ("assigned", 6)],
-    };
-    let told: Vec<_> = heard.into_iter().filter(|what| *what != ("assigned", 0)).collect();
-    assert_eq!(
-        told,
-        expected.into_iter().filter(|what| *what != ("assigned", 0)).collect::<Vec<_>>(),
-        "{strategy}"
-    );
     producer.close(LIMIT).await;
     members.remove(0).close(LIMIT).await.expect("closed");
 }

@@ -116,12 +116,6 @@ fn records_of_librdkafka_are_read_by_our_consumer() {
             let partition = ("orders".to_owned(), 0);
             second.seek(&partition, 4_990).expect("assigned");
             assert_eq!(read(&mut second, 10).await[0].offset, 4_990);
-            second.seek_to_beginning(std::slice::from_ref(&partition)).expect("assigned");
-            assert_eq!(read(&mut second, 1).await[0].offset, 0);
-            second.pause(std::slice::from_ref(&partition)).expect("assigned");
-            assert!(second.poll(Duration::from_millis(300)).await.expect("nothing").is_empty());
-            second.resume(std::slice::from_ref(&partition)).expect("assigned");
-            assert!(!read(&mut second, 1).await.is_empty());
             second.close(LIMIT).await.expect("closed");
         });
     }

@@ -1,10 +1,10 @@
-//! Transactions of our producer, and offsets of our consumer in them.
+//! Transactions of our producer.
 
 use std::time::Duration;
 
-use strait_client::{Offsets, ProducerRecord};
+use strait_client::ProducerRecord;
 use strait_cluster_tests::kafka::Kafka;
-use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::numbered::{expected, values};
 use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::topic;
 use tokio::runtime::Runtime;
@@ -54,53 +54,4 @@ async fn transactions(kafka: &Kafka) {
     let error = first.commit_transaction().await.expect_err("fenced");
     assert!(error.is_fatal(), "{error}");
     assert!(first.begin_transaction().expect_err("for ever").is_fatal());
-}
-
-#[test]
-fn offsets_of_a_consumer_are_part_of_the_transaction() {
-    let runtime = Runtime::new().expect("a runtime");
-    for release in BOTH {
-        let kafka = SharedKafka::take(release).expect("a broker");
-        topic::create(&kafka, "in", 1, &[]).expect("a topic");
-        topic::create(&kafka, "out", 1, &[]).expect("a topic");
-        fill(&kafka, "in", "record", 0..200);
-        runtime.block_on(copy(&kafka));
-        assert_eq!(values(&kafka, "out").expect("read"), expected("record", 0..200));
-    }
-}
-
-/// Every other batch is aborted and read again.
-async fn copy(kafka: &Kafka) {
-    let settings = [("enable.auto.commit", "false"), ("max.poll.records", "30")];
-    let mut reader = consumer(kafka, "copiers", &settings);
-    reader.subscribe(&["in"]).expect("subscribed");
-    let writer = producer(kafka, &[("transactional.id", "copier")]);
-    writer.init_transactions().await.expect("initialized");
-    let partition = ("in".to_owned(), 0);
-    let (mut done, mut commit) = (0, false);
-    while done < 200 {
-        let records = read(&mut reader, 1).await;
-        assert_eq!(records[0].offset, done, "from the last commit on");
-        writer.begin_transaction().expect("begun");
-        for record in &records {
-            let copied = ProducerRecord::new("out", record.value.clone().expect("a value")).with_partition(0);
-            drop(writer.send(copied).await.expect("taken"));
-        }
-        let next = records.last().expect("at least one").offset + 1;
-        let offsets = Offsets::from([(partition.clone(), next.into())]);
-        let group = reader.group_metadata().expect("a member");
-        writer.send_offsets_to_transaction(offsets, group).await.expect("sent");
-        commit = !commit;
-        if commit {
-            writer.commit_transaction().await.expect("committed");
-            done = next;
-        } else {
-            writer.abort_transaction().await.expect("aborted");
-            let committed = reader.committed(std::slice::from_ref(&partition)).await.expect("known");
-            assert_eq!(committed.get(&partition).map_or(0, |found| found.offset), done);
-            reader.seek(&partition, done).expect("assigned");
-        }
-    }
-    writer.close(LIMIT).await;
-    reader.close(LIMIT).await.expect("closed");
 }
