@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use aws_lc_rs::rand::SystemRandom;
-use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, RSA_PKCS1_SHA256, RsaKeyPair};
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use jsonwebtoken::EncodingKey;
+use pkcs8::PrivateKeyInfoRef;
 use serde_json::{Map, Value, json};
 use strait_client::{Secret, SecretSource, SecurityError, private_key_from_pem};
 
-use super::token::{encode_part, unix_seconds};
+use super::token::unix_seconds;
 
 /// `nbf` is this many seconds in the past, for a server whose clock is behind.
 const CLOCK_SKEW_SECONDS: u64 = 60;
@@ -79,13 +80,9 @@ fn unusable(file: &Path, reason: &str) -> SecurityError {
     SecurityError::Unusable { file: file.to_owned(), reason: reason.to_owned() }
 }
 
-enum Key {
-    Rsa(RsaKeyPair),
-    P256(EcdsaKeyPair),
-}
-
 pub(super) struct Signer<'a> {
-    key: Key,
+    algorithm: &'static str,
+    key: EncodingKey,
     /// Where the key comes from.
     file: &'a Path,
 }
@@ -98,16 +95,16 @@ impl<'a> Signer<'a> {
     ) -> Result<Self, SecurityError> {
         let key = private_key_from_pem(file, pem, password)?;
         let der = key.secret_der();
-        let key = RsaKeyPair::from_pkcs8(der)
-            .or_else(|_| RsaKeyPair::from_der(der))
-            .map(Key::Rsa)
-            .or_else(|_| {
-                EcdsaKeyPair::from_private_key_der(&ECDSA_P256_SHA256_FIXED_SIGNING, der).map(Key::P256)
-            })
-            .map_err(|_| {
-                unusable(file, "expected an RSA key of at least 2048 bits, or an EC key on the curve P-256")
-            })?;
-        Ok(Self { key, file })
+        // The library takes an EC key only in PKCS#8, and an RSA key only in PKCS#1. It checks the key when it signs.
+        let p256 = EcdsaKeyPair::from_private_key_der(&ECDSA_P256_SHA256_FIXED_SIGNING, der).ok();
+        let (algorithm, key) = match p256.and_then(|key| key.to_pkcs8v1().ok()) {
+            Some(pkcs8) => ("ES256", EncodingKey::from_ec_der(pkcs8.as_ref())),
+            None => {
+                let pkcs1 = PrivateKeyInfoRef::try_from(der).map_or(der, |info| info.private_key.as_bytes());
+                ("RS256", EncodingKey::from_rsa_der(pkcs1))
+            }
+        };
+        Ok(Self { algorithm, key, file })
     }
 
     /// Adds the algorithm, the times and a unique id, which servers need to detect a replay, and signs the result.
@@ -117,9 +114,11 @@ impl<'a> Signer<'a> {
         mut claims: Map<String, Value>,
         lifetime: Duration,
     ) -> Result<Secret, SecurityError> {
-        let algorithm = if matches!(self.key, Key::Rsa(_)) { "RS256" } else { "ES256" };
-        header.insert("alg".to_owned(), algorithm.into());
+        header.insert("alg".to_owned(), self.algorithm.into());
         header.entry("typ").or_insert("JWT".into());
+        let header = serde_json::from_value(header.into()).map_err(|error| {
+            unusable(self.file, &format!("the header of the assertion that it signs is invalid: {error}"))
+        })?;
         let (now, mut id) = (unix_seconds(), [0; 16]);
         aws_lc_rs::rand::fill(&mut id).map_err(|_| SecurityError::NoRandomness)?;
         let added = [
@@ -129,21 +128,9 @@ impl<'a> Signer<'a> {
             ("jti", json!(URL_SAFE_NO_PAD.encode(id))),
         ];
         claims.extend(added.map(|(name, value)| (name.to_owned(), value)));
-        let signed = format!("{}.{}", encode_part(&header.into()), encode_part(&claims.into()));
-        let signature =
-            self.sign(signed.as_bytes()).ok_or_else(|| unusable(self.file, "signing with it failed"))?;
-        Ok(Secret::new(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))))
-    }
-
-    fn sign(&self, message: &[u8]) -> Option<Vec<u8>> {
-        match &self.key {
-            Key::Rsa(key) => {
-                let mut signature = vec![0; key.public_modulus_len()];
-                key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), message, &mut signature).ok()?;
-                Some(signature)
-            }
-            Key::P256(key) => Some(key.sign(&SystemRandom::new(), message).ok()?.as_ref().to_vec()),
-        }
+        jsonwebtoken::encode(&header, &claims, &self.key).map(Secret::new).map_err(|_| {
+            unusable(self.file, "expected an RSA key of at least 2048 bits, or an EC key on the curve P-256")
+        })
     }
 }
 
@@ -152,7 +139,7 @@ pub(super) mod tests {
     use aws_lc_rs::encoding::AsDer;
     use aws_lc_rs::rsa::KeySize;
     use aws_lc_rs::signature::{
-        ECDSA_P256_SHA256_FIXED, KeyPair, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey,
+        ECDSA_P256_SHA256_FIXED, KeyPair, RSA_PKCS1_2048_8192_SHA256, RsaKeyPair, UnparsedPublicKey,
     };
     use base64::engine::general_purpose::STANDARD;
 
@@ -188,7 +175,8 @@ pub(super) mod tests {
     fn the_key_decides_the_algorithm() {
         let folder = tempfile::tempdir().expect("a folder");
         let (file, template) = (folder.path().join("key.pem"), folder.path().join("template.json"));
-        std::fs::write(&template, r#"{"header":{"kid":"k1"},"payload":{"aud":["a","b"]}}"#).expect("written");
+        std::fs::write(&template, r#"{"header":{"kid":"k1","own":[1]},"payload":{"aud":["a","b"]}}"#)
+            .expect("written");
         for ((pem, public), algorithm) in [(rsa(), "RS256"), (p256(), "ES256")] {
             std::fs::write(&file, pem).expect("written");
             let claims = [("iss".to_owned(), "strait".to_owned())].into();
@@ -201,7 +189,7 @@ pub(super) mod tests {
             };
             let sign = || verified(key.sign().expect("signed").expose(), &public);
             let [header, claims] = sign();
-            assert_eq!(header, json!({ "alg": algorithm, "typ": "JWT", "kid": "k1" }));
+            assert_eq!(header, json!({ "alg": algorithm, "typ": "JWT", "kid": "k1", "own": [1] }));
             assert_eq!((&claims["iss"], &claims["aud"]), (&json!("strait"), &json!(["a", "b"])));
             let issued = claims["iat"].as_u64().expect("a time");
             assert_eq!((&claims["nbf"], &claims["exp"]), (&json!(issued - 60), &json!(issued + 300)));
