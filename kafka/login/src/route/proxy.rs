@@ -1,30 +1,14 @@
 //! Tunnels through a SOCKS5 proxy (RFC 1928, RFC 1929) or an HTTP proxy (`CONNECT`). The proxy resolves host names.
 
 use std::io;
-use std::net::IpAddr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use strait_client::{BoxedStream, Secret, SecretSource, SecurityError, Tcp, Transport};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio_socks::Error as SocksError;
+use tokio_socks::tcp::Socks5Stream;
 
-const SOCKS_VERSION: u8 = 5;
-const NO_AUTHENTICATION: u8 = 0;
-const BY_PASSWORD: u8 = 2;
-const IPV4: u8 = 1;
-const HOST_NAME: u8 = 3;
-const IPV6: u8 = 4;
-/// The reply codes from 1 on.
-const SOCKS_FAILURES: [&str; 8] = [
-    "general failure",
-    "its rules do not allow the connection",
-    "network unreachable",
-    "host unreachable",
-    "connection refused",
-    "TTL expired",
-    "command not supported",
-    "address type not supported",
-];
 const LONGEST_HTTP_HEAD: usize = 16 << 10;
 
 /// A proxy for the connections to brokers.
@@ -104,67 +88,23 @@ fn split(address: &str) -> io::Result<(&str, u16)> {
     parts.ok_or_else(|| io::Error::other(format!("{address:?} is not host:port")))
 }
 
-/// Appends a text with its length in one byte.
-fn push_text(message: &mut Vec<u8>, text: &str, what: &str) -> io::Result<()> {
-    let too_long =
-        |_| io::Error::other(format!("the {what} is longer than the 255 bytes that SOCKS5 allows"));
-    message.push(u8::try_from(text.len()).map_err(too_long)?);
-    message.extend_from_slice(text.as_bytes());
-    Ok(())
-}
-
-async fn exchange<const N: usize>(stream: &mut BoxedStream, message: &[u8]) -> io::Result<[u8; N]> {
-    stream.write_all(message).await?;
-    let mut reply = [0; N];
-    stream.read_exact(&mut reply).await?;
-    Ok(reply)
-}
-
 async fn socks5(stream: &mut BoxedStream, target: &str, user: User<'_>) -> io::Result<()> {
-    let (host, port) = split(target)?;
-    let greeting: &[u8] = match user {
-        Some(_) => &[SOCKS_VERSION, 2, NO_AUTHENTICATION, BY_PASSWORD],
-        None => &[SOCKS_VERSION, 1, NO_AUTHENTICATION],
+    let target = split(target)?;
+    let tunnel = match user {
+        Some((name, password)) => {
+            Socks5Stream::connect_with_password_and_socket(stream, target, name, password.expose()).await
+        }
+        None => Socks5Stream::connect_with_socket(stream, target).await,
     };
-    match (exchange::<2>(stream, greeting).await?, user) {
-        ([SOCKS_VERSION, NO_AUTHENTICATION], _) => {}
-        ([SOCKS_VERSION, BY_PASSWORD], Some((name, password))) => {
-            let mut message = vec![1];
-            push_text(&mut message, name, "user name")?;
-            push_text(&mut message, password.expose(), "password")?;
-            if exchange::<2>(stream, &message).await?[1] != 0 {
-                return Err(io::Error::other("it refused the user name or the password"));
-            }
+    tunnel.map(drop).map_err(|error| match error {
+        SocksError::Io(error) => error,
+        SocksError::InvalidResponseVersion => io::Error::other("it does not speak SOCKS5"),
+        SocksError::PasswordAuthFailure(_) => io::Error::other("it refused the user name or the password"),
+        SocksError::NoAcceptableAuthMethods | SocksError::AuthorizationRequired if user.is_none() => {
+            io::Error::other("it requires a user name and password")
         }
-        ([SOCKS_VERSION, _], None) => return Err(io::Error::other("it requires a user name and password")),
-        ([SOCKS_VERSION, _], Some(_)) => {
-            return Err(io::Error::other("it does not accept authentication with a user name and password"));
-        }
-        _ => return Err(io::Error::other("it does not speak SOCKS5")),
-    }
-    let mut request = vec![SOCKS_VERSION, 1, 0];
-    match host.parse() {
-        Ok(IpAddr::V4(ip)) => request.extend([IPV4].into_iter().chain(ip.octets())),
-        Ok(IpAddr::V6(ip)) => request.extend([IPV6].into_iter().chain(ip.octets())),
-        Err(_) => {
-            request.push(HOST_NAME);
-            push_text(&mut request, host, "host name")?;
-        }
-    }
-    request.extend(port.to_be_bytes());
-    let bound_address = match exchange::<4>(stream, &request).await? {
-        [SOCKS_VERSION, 0, _, IPV4] => 4,
-        [SOCKS_VERSION, 0, _, IPV6] => 16,
-        [SOCKS_VERSION, 0, _, HOST_NAME] => usize::from(stream.read_u8().await?),
-        [SOCKS_VERSION, code @ 1..=8, ..] => {
-            return Err(io::Error::other(format!(
-                "could not connect: {}",
-                SOCKS_FAILURES[usize::from(code) - 1]
-            )));
-        }
-        _ => return Err(io::Error::other("its reply is not valid SOCKS5")),
-    };
-    stream.read_exact(&mut vec![0; bound_address + size_of::<u16>()]).await.map(drop)
+        error => io::Error::other(format!("could not connect: {error}")),
+    })
 }
 
 async fn http_connect(stream: &mut BoxedStream, target: &str, user: User<'_>) -> io::Result<()> {
@@ -252,8 +192,8 @@ mod tests {
         for (protocol, target, has_user, replies, part) in [
             (Protocol::Socks5, "k:1", false, &b"\x05\xff"[..], "requires a user name and password"),
             (Protocol::Socks5, "k:1", true, b"\x05\x02\x01\x01", "refused the user name"),
-            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x04\0\x01", "host unreachable"),
-            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x63\0\x01", "not valid SOCKS5"),
+            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x04\0\x01", "Host unreachable"),
+            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x63\0\x01", "could not connect"),
             (Protocol::Socks5, "k:1", false, b"HTTP/1.1 400", "does not speak SOCKS5"),
             (Protocol::Http, "k:1", false, b"HTTP/1.1 407 X\r\n\r\n", "requires a user name and password"),
             (Protocol::Http, "k:1", false, b"HTTP/1.0 502 X\r\n\r\n", "HTTP 502"),
