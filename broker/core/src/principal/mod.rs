@@ -1,7 +1,5 @@
 //! From a client's certificate to the name that rules are written for (`DefaultKafkaPrincipalBuilder`).
 
-// Elements of DER.
-mod der;
 // `ssl.principal.mapping.rules`.
 mod mapping;
 // Names as Java writes them.

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use super::der::{self, Element, OBJECT_IDENTIFIER, SEQUENCE, SET, VERSION};
+use der::{AnyRef, Decode, Length, Reader, SliceReader, Tag, Tagged};
 
 /// Identifiers that have a keyword in RFC 2253.
 const KEYWORDS: [(&[u8], &str); 9] = [
@@ -23,42 +23,45 @@ const STRINGS: [u8; 7] = [0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e];
 
 /// The subject of a certificate (DER), e.g. `CN=alice,O=Example`. None: it is no certificate.
 pub fn subject(certificate: &[u8]) -> Option<String> {
-    let (certificate, _) = der::tagged(certificate, SEQUENCE)?;
-    let (mut fields, _) = der::tagged(certificate, SEQUENCE)?;
-    if let Some((_, rest)) = der::tagged(fields, VERSION) {
-        fields = rest;
-    }
-    // Serial number, signature algorithm, issuer, validity.
-    for _ in 0..4 {
-        fields = der::first(fields)?.1;
-    }
-    let (name, _) = der::tagged(fields, SEQUENCE)?;
-    let parts: Option<Vec<String>> = der::all(name)?.iter().rev().map(part).collect();
+    let signed = *elements(AnyRef::from_der(certificate).ok()?, Tag::Sequence)?.first()?;
+    // The optional version, then the serial number, signature algorithm, issuer and validity.
+    let fields = elements(signed, Tag::Sequence)?;
+    let name = fields.into_iter().skip_while(|field| field.tag().is_context_specific()).nth(4)?;
+    let parts: Option<Vec<String>> = elements(name, Tag::Sequence)?.into_iter().rev().map(part).collect();
     Some(parts?.join(","))
 }
 
+/// The content of an element that must have this tag.
+fn content(element: AnyRef<'_>, tag: Tag) -> Option<&[u8]> {
+    (element.tag() == tag).then(|| element.value())
+}
+
+/// The elements of a sequence or a set, in the order in which they are written.
+fn elements(outer: AnyRef<'_>, tag: Tag) -> Option<Vec<AnyRef<'_>>> {
+    let mut reader = SliceReader::new(content(outer, tag)?).ok()?;
+    std::iter::from_fn(|| (!reader.is_finished()).then(|| reader.decode().ok())).collect()
+}
+
 /// A relative name: one pair or several.
-fn part(element: &Element<'_>) -> Option<String> {
-    if element.tag != SET {
-        return None;
-    }
-    let pairs: Option<Vec<String>> = der::all(element.content)?.iter().map(pair).collect();
+fn part(element: AnyRef<'_>) -> Option<String> {
+    let pairs: Option<Vec<String>> = elements(element, Tag::Set)?.into_iter().map(pair).collect();
     Some(pairs?.join("+"))
 }
 
-fn pair(element: &Element<'_>) -> Option<String> {
-    if element.tag != SEQUENCE {
-        return None;
-    }
-    let (identifier, rest) = der::tagged(element.content, OBJECT_IDENTIFIER)?;
-    let (value, _) = der::first(rest)?;
+fn pair(element: AnyRef<'_>) -> Option<String> {
+    let mut reader = SliceReader::new(content(element, Tag::Sequence)?).ok()?;
+    let identifier = content(reader.decode().ok()?, Tag::ObjectIdentifier)?;
+    let whole = reader.clone().read_slice(reader.remaining_len()).ok()?;
+    // The library has no `Tag` for a UniversalString.
+    let (tag, length) = (reader.read_byte().ok()?, Length::decode(&mut reader).ok()?);
+    let value = reader.read_slice(length).ok()?;
     let keyword = KEYWORDS.iter().find(|(known, _)| *known == identifier);
     Some(match keyword {
-        Some((_, keyword)) if STRINGS.contains(&value.tag) => {
-            format!("{keyword}={}", escaped(&String::from_utf8_lossy(value.content)))
+        Some((_, keyword)) if STRINGS.contains(&tag) => {
+            format!("{keyword}={}", escaped(&String::from_utf8_lossy(value)))
         }
-        Some((_, keyword)) => format!("{keyword}=#{}", hexadecimal(value.whole)),
-        None => format!("{}=#{}", dotted(identifier)?, hexadecimal(value.whole)),
+        Some((_, keyword)) => format!("{keyword}=#{}", hexadecimal(whole)),
+        None => format!("{}=#{}", dotted(identifier)?, hexadecimal(whole)),
     })
 }
 
@@ -111,13 +114,19 @@ fn dotted(identifier: &[u8]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use der::Encode;
     use proptest::prelude::{any, prop, proptest};
 
     use super::*;
 
+    const SEQUENCE: u8 = 0x30;
+    const SET: u8 = 0x31;
+    const OBJECT_IDENTIFIER: u8 = 0x06;
+    const VERSION: u8 = 0xa0;
+
     fn element(tag: u8, content: &[u8]) -> Vec<u8> {
-        let length = u16::try_from(content.len()).expect("short").to_be_bytes();
-        [&[tag, 0x82][..], &length, content].concat()
+        let length = Length::try_from(content.len()).and_then(|length| length.to_der()).expect("short");
+        [&[tag][..], &length, content].concat()
     }
 
     fn attribute(identifier: &[u8], tag: u8, value: &[u8]) -> Vec<u8> {
@@ -151,7 +160,7 @@ mod tests {
         let identifier = [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 9, 1];
         let part = element(SET, &attribute(&identifier, 0x16, b"a@b"));
         let name = subject(&certificate(&[part])).expect("a name");
-        assert_eq!(name, "1.2.840.113549.1.9.1=#16820003614062");
+        assert_eq!(name, "1.2.840.113549.1.9.1=#1603614062");
     }
 
     #[test]
