@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Mutex as StdMutex, OnceLock};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{StreamExt, stream};
 use strait_wire::error_code::ErrorCode;
@@ -155,16 +156,22 @@ impl Cluster {
         self.refresh_by(&MetadataRequest { allow_auto_topic_creation: true, ..request_for(topics) }).await
     }
 
-    async fn refresh_by(&self, request: &MetadataRequest) -> Result<Arc<Metadata>, ClientError> {
-        let response = timeout(self.config().operation_timeout, self.request_from_known(request)).await;
-        let response = match response.ok().flatten() {
-            Some(response) => response,
-            None => {
-                lock(&self.inner.connections).clear();
-                bootstrap(&self.inner.config, request).await?
-            }
-        };
-        self.update(response, request.topics.is_none()).await
+    /// The future is boxed so that it is compiled here, and not again in each crate that polls it.
+    fn refresh_by<'a>(
+        &'a self,
+        request: &'a MetadataRequest,
+    ) -> BoxFuture<'a, Result<Arc<Metadata>, ClientError>> {
+        Box::pin(async move {
+            let response = timeout(self.config().operation_timeout, self.request_from_known(request)).await;
+            let response = match response.ok().flatten() {
+                Some(response) => response,
+                None => {
+                    lock(&self.inner.connections).clear();
+                    bootstrap(&self.inner.config, request).await?
+                }
+            };
+            self.update(response, request.topics.is_none()).await
+        })
     }
 
     /// Asks one broker after the other. A broker whose machine is lost neither answers nor closes its connections, so the next one is

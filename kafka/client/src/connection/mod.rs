@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use strait_wire::codec::{Request, request_frame};
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
@@ -46,8 +47,16 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects, asks for the supported versions, and authenticates.
-    pub async fn open(config: &ClientConfig, address: &str) -> Result<Self, ConnectionError> {
+    /// Connects, asks for the supported versions, and authenticates. The future is boxed so that it is compiled here, and not
+    /// again in each crate that polls it.
+    pub fn open<'a>(
+        config: &'a ClientConfig,
+        address: &'a str,
+    ) -> BoxFuture<'a, Result<Self, ConnectionError>> {
+        Box::pin(Self::establish(config, address))
+    }
+
+    async fn establish(config: &ClientConfig, address: &str) -> Result<Self, ConnectionError> {
         // The credentials come first, so that no connection is opened while their issuer is unreachable.
         let login = match Authenticator::of(config) {
             Some(authenticator) => Some((authenticator.prepare(address).await?, authenticator)),
