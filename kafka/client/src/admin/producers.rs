@@ -27,6 +27,9 @@ pub struct ActiveProducer {
     pub last_timestamp: i64,
     /// First offset of its open transaction.
     pub transaction_start_offset: Option<i64>,
+    /// Whether its last write is a transaction marker. A marker sets `last_timestamp` too, although the coordinator can write it long after
+    /// the producer has gone.
+    pub ends_with_marker: bool,
 }
 
 impl Cluster {
@@ -53,23 +56,7 @@ impl Cluster {
         partitions: &[TopicPartition],
     ) -> Result<PartitionResults<Vec<ActiveProducer>>, ClientError> {
         let partitions = partitions.iter().map(|partition| (partition.clone(), ())).collect();
-        self.call_leaders(partitions, producers_request, |response| read_producers(response, active_producer))
-            .await
-    }
-
-    /// The same, and for each producer whether its last write there is a transaction marker. A marker sets `last_timestamp` too,
-    /// although the coordinator can write it long after the producer has gone.
-    pub async fn describe_producers_and_markers(
-        &self,
-        partitions: &[TopicPartition],
-    ) -> Result<PartitionResults<Vec<(ActiveProducer, bool)>>, ClientError> {
-        let partitions = partitions.iter().map(|partition| (partition.clone(), ())).collect();
-        let with_marker = |state: &ProducerState| {
-            let has_marker = state.coordinator_epoch >= 0 && state.current_txn_start_offset < 0;
-            (active_producer(state), has_marker || state.last_sequence < 0)
-        };
-        self.call_leaders(partitions, producers_request, |response| read_producers(response, with_marker))
-            .await
+        self.call_leaders(partitions, producers_request, read_producers).await
     }
 }
 
@@ -81,14 +68,11 @@ fn producers_request(partitions: &ByTopic<()>) -> DescribeProducersRequest {
     DescribeProducersRequest { topics: topics.collect() }
 }
 
-fn read_producers<T>(
-    response: DescribeProducersResponse,
-    read: fn(&ProducerState) -> T,
-) -> PartitionResults<Vec<T>> {
+fn read_producers(response: DescribeProducersResponse) -> PartitionResults<Vec<ActiveProducer>> {
     let topics = response.topics.into_iter();
     let results = topics.flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {
-            let producers = partition.active_producers.iter().map(read).collect();
+            let producers = partition.active_producers.iter().map(active_producer).collect();
             let answer = check_code(partition.error_code, partition.error_message).map(|()| producers);
             ((topic.name.clone(), partition.partition_index), answer)
         })
@@ -97,11 +81,13 @@ fn read_producers<T>(
 }
 
 fn active_producer(state: &ProducerState) -> ActiveProducer {
+    let has_marker = state.coordinator_epoch >= 0 && state.current_txn_start_offset < 0;
     ActiveProducer {
         producer_id: state.producer_id,
         producer_epoch: state.producer_epoch,
         last_sequence: state.last_sequence,
         last_timestamp: state.last_timestamp,
         transaction_start_offset: Some(state.current_txn_start_offset).filter(|offset| *offset >= 0),
+        ends_with_marker: has_marker || state.last_sequence < 0,
     }
 }

@@ -19,8 +19,6 @@ pub enum DecodeError {
     VarintTooLong { limit: usize },
     #[error("a string is not valid UTF-8 after {valid} bytes")]
     InvalidUtf8 { valid: usize },
-    #[error("a boolean field has the invalid value {value}")]
-    InvalidBoolean { value: u8 },
     #[error("{field} is null, which version {version} does not allow")]
     UnexpectedNull { field: &'static str, version: i16 },
     #[error("tagged field {tag} follows tagged field {previous}, but tags must be in ascending order")]

@@ -11,7 +11,7 @@
 /// The documentation is what users read, its first sentence also in the template. After the default come fields of `Key`.
 /// Keys under `required` have no default. `field as "key"` is for a key with another name than its field. Fields under
 /// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
-/// with the names of the keys that were read. `settled by function;` names a function that checks and adjusts the
+/// with the names of the keys that were read. `settled by function;` names a function that adjusts the
 /// table whenever values have been read into it.
 ///
 /// The struct is non-exhaustive, so a new key breaks no program, and the types of earlier versions need no change for it.
@@ -99,7 +99,7 @@ macro_rules! keys {
                 values: &mut $crate::configuration::key::TableReader,
             ) -> Result<(), serde_json::Error> {
                 $($(values.take($crate::configuration::key::name!($field $($name)?), &mut self.$field)?;)+)*
-                $($settle(self)?;)?
+                $($settle(self);)?
                 Ok(())
             }
         }

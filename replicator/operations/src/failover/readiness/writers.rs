@@ -68,8 +68,7 @@ impl Writers {
             return Ok(Vec::new());
         }
         // Flows publish a producer id before they use it, so who is seen here is known afterwards.
-        let described =
-            cluster.describe_producers_and_markers(&places).await.map_err(|error| error.to_string())?;
+        let described = cluster.describe_producers(&places).await.map_err(|error| error.to_string())?;
         let ends =
             cluster.list_offsets(&places, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await;
         self.learn_own(&cluster).await?;
@@ -95,7 +94,7 @@ impl Writers {
     }
 
     /// Takes in the producers that leaders know.
-    fn see_producers(&mut self, described: PartitionResults<Vec<(ActiveProducer, bool)>>) -> Known<()> {
+    fn see_producers(&mut self, described: PartitionResults<Vec<ActiveProducer>>) -> Known<()> {
         for (place, producers) in described {
             let producers = match producers {
                 Ok(producers) => producers,
@@ -103,11 +102,9 @@ impl Writers {
                 // It is asked again.
                 Err(_) => continue,
             };
-            let own = producers.iter().filter(|(producer, _)| self.own.contains(&producer.producer_id));
-            match (
-                own.filter_map(|(producer, _)| producer.transaction_start_offset).min(),
-                self.open.get(&place),
-            ) {
+            let own = producers.iter().filter(|producer| self.own.contains(&producer.producer_id));
+            match (own.filter_map(|producer| producer.transaction_start_offset).min(), self.open.get(&place))
+            {
                 (None, _) => drop(self.open.remove(&place)),
                 (Some(offset), Some((known, _))) if offset == *known => {}
                 (Some(offset), _) => drop(self.open.insert(place.clone(), (offset, unix_ms()))),
@@ -116,8 +113,8 @@ impl Writers {
             known.retain(|producer_id, _| *producer_id < 0);
             let is_ours =
                 |producer_id| self.own.contains(&producer_id) || Identity::is_of_markers(producer_id);
-            for (producer, _) in producers.iter().filter(|(producer, ends_with_marker)| {
-                !(is_ours(producer.producer_id) || *ends_with_marker && self.is_watched)
+            for producer in producers.iter().filter(|producer| {
+                !(is_ours(producer.producer_id) || producer.ends_with_marker && self.is_watched)
             }) {
                 let at_ms = if producer.last_timestamp < 0 { unix_ms() } else { producer.last_timestamp };
                 known.insert(producer.producer_id, writer(&place, Some(producer.producer_id), at_ms));

@@ -13,11 +13,10 @@ impl Flow {
 }
 
 /// Drops the level of `none`.
-pub(super) fn settle(flow: &mut Flow) -> Result<(), serde_json::Error> {
+pub(super) fn settle(flow: &mut Flow) {
     if flow.compression == Compression::None {
         flow.compression_level = None;
     }
-    Ok(())
 }
 
 #[cfg(test)]
