@@ -7,76 +7,18 @@ use std::time::Duration;
 
 use strait_failover::way_back::has_moved;
 use strait_replicator_core::acl_plan::{Copies, CopyOf, DefaultAccess, Exposure, exposures};
-use strait_wire::ids::Uuid;
-use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::error;
 
+use super::admissions::Withheld;
 use super::listing::Listing;
 use super::{PlanError, Planner, PlannerContext};
-use crate::configuration::Flow;
 use crate::flow::acls::{is_closed_by_default, listed_acls};
 use crate::flow::active_at_target::ActiveAtTarget;
 use crate::status::TopicState;
 
 /// A cluster that does not list its ACLs must not keep the other topics from following their leaders.
 const COMPARISON_LIMIT: Duration = Duration::from_secs(10);
-/// A topic that has waited this long for the ACL sync needs a person.
-const PATIENCE: Duration = Duration::from_secs(15);
-
-/// The result of comparing the ACLs, for all shards of a flow in this daemon.
-#[derive(Clone, Default)]
-pub(super) struct Admissions(Arc<Mutex<Compared>>);
-
-#[derive(Default)]
-struct Compared {
-    /// The remote topics that may get records, each with the id of its original. From then on, the ACL sync keeps them closed.
-    admitted: BTreeMap<String, Uuid>,
-    /// The others of the last comparison.
-    withheld: BTreeMap<String, Withheld>,
-    at: Option<Instant>,
-}
-
-/// Why a remote topic is neither created nor written to.
-#[derive(Clone)]
-pub(super) struct Withheld {
-    /// An error says why the clusters could not be compared.
-    cause: Result<Exposure, String>,
-    since: Instant,
-}
-
-impl Withheld {
-    pub(super) fn state(&self) -> TopicState {
-        let is_lasting = matches!(self.cause, Ok(Exposure::NoAuthorizer | Exposure::HiddenAcls));
-        if is_lasting || self.since.elapsed() >= PATIENCE { TopicState::Refused } else { TopicState::Waiting }
-    }
-
-    pub(super) fn reason(&self, flow: &Flow, remote: &str) -> String {
-        let (id, Flow { source, target, .. }) = (flow.id(), flow);
-        let sync = format!(
-            "`strait status {id} acls` shows why the ACL sync has not created it; you can also create it yourself"
-        );
-        match &self.cause {
-            Ok(Exposure::NoAuthorizer) => format!(
-                "{source} has an authorizer and {target} has none, so every client of {target} could read the copy. Give {target} an \
-                 authorizer, or accept this with `strait flow update {id} sync_topic_acls=false`"
-            ),
-            Ok(Exposure::HiddenAcls) => format!(
-                "{target} may let everybody read a topic that has no ACL, and Strait may not list its ACLs. Grant Strait Describe and Alter \
-                 on the cluster {target}, or guard {remote} yourself and set `sync_topic_acls = false`"
-            ),
-            Ok(Exposure::NoAcl) => format!(
-                "{remote} needs an ACL at {target}, where everybody may be allowed to read it otherwise. {sync}"
-            ),
-            Ok(Exposure::MissingDeny { principal }) => {
-                format!(
-                    "{remote} needs the ACL with which {source} denies {principal} the Read operation, because {target} allows it. {sync}"
-                )
-            }
-            Err(error) => format!("Strait could not compare the ACLs of {source} and {target}: {error}"),
-        }
-    }
-}
 
 impl Planner {
     /// Finds the topics to hold back. A comparison by any shard serves for `max_age`.

@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::exposed::Admissions;
+use super::admissions::Admissions;
 use super::pacing::{BYTES_PER_SECOND, lasting};
 use super::selection::Selector;
 use super::topic_configs::Settings;

@@ -1,5 +1,7 @@
 //! Lists topics on both sides, creates, widens and configures remote topics, and keeps the copy task's assignments true.
 
+// Which remote topics have their ACLs.
+mod admissions;
 // Changes of remote topics' settings.
 mod config_changes;
 // Remote topics whose log cleaner is to remove copies soon.
@@ -73,10 +75,10 @@ use crate::flow::mm2::take_over::TakeOver;
 use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
+use admissions::Withheld;
 use copies::TopicsWithCopies;
 use creation::RefusedTopic;
 use earlier_copies::Held;
-use exposed::Withheld;
 use former_replicator::CopiedAhead;
 use hidden_topics::HiddenTopics;
 use latest::LatestEnds;
