@@ -43,8 +43,6 @@ pub struct Round {
 pub struct Membership {
     config: MembershipConfig,
     coordinator: Coordinator,
-    /// The protocol that the group has chosen for this generation.
-    protocol: String,
     member_id: String,
     generation: i32,
     /// A join was cancelled, so the group may have this member under an id that it has not told yet.
@@ -54,24 +52,13 @@ pub struct Membership {
 impl Membership {
     pub fn new(cluster: Cluster, config: MembershipConfig) -> Self {
         let key = CoordinatorKey::Group(config.group.clone());
-        let (coordinator, protocol) = (Coordinator::new(cluster, key), config.protocol.clone());
-        Self { config, coordinator, protocol, member_id: String::new(), generation: -1, is_joining: false }
+        let coordinator = Coordinator::new(cluster, key);
+        Self { config, coordinator, member_id: String::new(), generation: -1, is_joining: false }
     }
 
     /// Joins with this metadata, and waits for the other members.
     pub async fn join(&mut self, metadata: Bytes, reason: &str) -> Result<Round, ClientError> {
-        self.join_offering(vec![(self.config.protocol.clone(), metadata)], reason).await
-    }
-
-    /// Joins with the metadata of several protocols, the preferred one first. The group chooses one that all members offer.
-    pub async fn join_offering(
-        &mut self,
-        protocols: Vec<(String, Bytes)>,
-        reason: &str,
-    ) -> Result<Round, ClientError> {
         let config = &self.config;
-        let protocols =
-            protocols.into_iter().map(|(name, metadata)| JoinGroupRequestProtocol { name, metadata });
         let millis = |duration: Duration| i32::try_from(duration.as_millis()).unwrap_or(i32::MAX);
         let mut request = JoinGroupRequest {
             group_id: config.group.clone(),
@@ -80,7 +67,7 @@ impl Membership {
             member_id: self.member_id.clone(),
             group_instance_id: Some(config.instance.clone()),
             protocol_type: config.protocol_type.clone(),
-            protocols: protocols.collect(),
+            protocols: vec![JoinGroupRequestProtocol { name: config.protocol.clone(), metadata }],
             reason: Some(reason.to_owned()),
         };
         let code = |response: &JoinGroupResponse| match ErrorCode(response.error_code) {
@@ -100,15 +87,9 @@ impl Membership {
                 .map_err(|error| ClientError::Broker { api: JoinGroupRequest::KEY, error })?;
         }
         (self.member_id, self.generation) = (joined.member_id, joined.generation_id);
-        self.protocol = joined.protocol_name.unwrap_or_else(|| self.config.protocol.clone());
         let is_leader = joined.leader == self.member_id && !joined.skip_assignment;
         let members = joined.members.into_iter().map(|member| (member.member_id, member.metadata));
         Ok(Round { generation: self.generation, to_assign: is_leader.then(|| members.collect()) })
-    }
-
-    /// The protocol that the group chose in the last round.
-    pub fn protocol(&self) -> &str {
-        &self.protocol
     }
 
     /// Returns this member's assignment. The leader passes all assignments, by member id.
@@ -122,7 +103,7 @@ impl Membership {
             member_id: self.member_id.clone(),
             group_instance_id: Some(self.config.instance.clone()),
             protocol_type: Some(self.config.protocol_type.clone()),
-            protocol_name: Some(self.protocol.clone()),
+            protocol_name: Some(self.config.protocol.clone()),
             assignments: assignments.collect(),
         };
         let code = |response: &SyncGroupResponse| check_code(response.error_code, None);

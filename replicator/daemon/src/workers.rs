@@ -22,7 +22,7 @@ pub(crate) struct Worker {
     pub(crate) host: String,
     /// That of its HTTP server.
     pub(crate) address: String,
-    /// Null if it has none, and while the group rebalances or has a worker of version 0.3.0.
+    /// Null if it has none, and while the group rebalances.
     pub(crate) site: Option<String>,
     pub(crate) state: WorkerState,
     /// The bytes per second of its shards, with a part of their backlog, as of the last rebalance. Null unless all had been measured.

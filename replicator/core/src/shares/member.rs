@@ -11,37 +11,9 @@ use crate::state_record::codec::{Reader, Writer};
 /// Shards, each with its [load](super::LoadWatch) in bytes per second if that has been measured.
 pub type Loads = BTreeMap<Shard, Option<u64>>;
 
-/// A format of metadata and assignments. Every worker offers all that it knows, and the coordinator chooses one that all of them offer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Protocol {
-    /// The only one up to version 0.3.0. It has neither sites nor loads, and the number of shards is fixed.
-    Sticky,
-    Balanced,
-}
-
-impl Protocol {
-    /// The preferred one is first.
-    pub const ALL: [Self; 2] = [Self::Balanced, Self::Sticky];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Sticky => "sticky",
-            Self::Balanced => "balanced",
-        }
-    }
-
-    fn version(self) -> i16 {
-        i16::from(self == Self::Balanced)
-    }
-
-    fn of(input: &Reader<'_>) -> Result<Self, StateRecordError> {
-        let version = input.version;
-        Self::ALL
-            .into_iter()
-            .find(|one| one.version() == version)
-            .ok_or(StateRecordError::UnknownVersion { version })
-    }
-}
+/// The name under which workers offer this format to the group coordinator.
+pub const PROTOCOL: &str = "balanced";
+const VERSION: i16 = 1;
 
 /// A worker as it describes itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,8 +39,8 @@ pub struct Member {
 
 impl Member {
     /// Its bytes in a JoinGroup request.
-    pub fn encode(&self, protocol: Protocol) -> Bytes {
-        let mut out = Writer::new(protocol.version());
+    pub fn encode(&self) -> Bytes {
+        let mut out = Writer::new(VERSION);
         out.string(&self.instance);
         out.string(&self.address);
         out.u8(u8::from(self.is_draining));
@@ -77,22 +49,18 @@ impl Member {
         for (flow, count) in &self.flows {
             out.string(flow);
             out.i32(i32::from(*count));
-            if protocol == Protocol::Balanced {
-                out.u8(u8::from(self.growing.contains(flow)));
-            }
+            out.u8(u8::from(self.growing.contains(flow)));
         }
-        write_loads(&mut out, &self.owned, protocol);
-        if protocol == Protocol::Balanced {
-            out.string(&self.site);
-            out.u8(u8::from(self.is_at_target));
-        }
+        write_loads(&mut out, &self.owned);
+        out.string(&self.site);
+        out.u8(u8::from(self.is_at_target));
         out.finish()
     }
 
-    /// Reads them in either protocol; every byte must belong to it.
+    /// Reads them; every byte must belong to it.
     pub fn decode(bytes: impl AsRef<[u8]>) -> Result<Self, StateRecordError> {
         let mut input = Reader::new(bytes.as_ref())?;
-        let protocol = Protocol::of(&input)?;
+        input.only(VERSION)?;
         let mut member = Self {
             instance: input.string()?,
             address: input.string()?,
@@ -102,24 +70,22 @@ impl Member {
         };
         for _ in 0..input.i32()? {
             let (flow, count) = (input.string()?, input.i32()?);
-            if protocol == Protocol::Balanced && input.u8()? != 0 {
+            if input.u8()? != 0 {
                 member.growing.insert(flow.clone());
             }
             member.flows.insert(flow, u16::try_from(count).unwrap_or(MOST_SHARES).min(MOST_SHARES));
         }
-        member.owned = read_loads(&mut input, protocol)?;
-        if protocol == Protocol::Balanced {
-            (member.site, member.is_at_target) = (input.string()?, input.u8()? != 0);
-        }
+        member.owned = read_loads(&mut input)?;
+        (member.site, member.is_at_target) = (input.string()?, input.u8()? != 0);
         input.finish()?;
         Ok(member)
     }
 }
 
 /// The shards of one member as the bytes of its assignment.
-pub fn encode_assignment(shards: &Loads, protocol: Protocol) -> Bytes {
-    let mut out = Writer::new(protocol.version());
-    write_loads(&mut out, shards, protocol);
+pub fn encode_assignment(shards: &Loads) -> Bytes {
+    let mut out = Writer::new(VERSION);
+    write_loads(&mut out, shards);
     out.finish()
 }
 
@@ -129,28 +95,26 @@ pub fn decode_assignment(bytes: impl AsRef<[u8]>) -> Result<Loads, StateRecordEr
         return Ok(Loads::new());
     }
     let mut input = Reader::new(bytes.as_ref())?;
-    let protocol = Protocol::of(&input)?;
-    let shards = read_loads(&mut input, protocol)?;
+    input.only(VERSION)?;
+    let shards = read_loads(&mut input)?;
     input.finish()?;
     Ok(shards)
 }
 
-fn write_loads(out: &mut Writer, shards: &Loads, protocol: Protocol) {
+fn write_loads(out: &mut Writer, shards: &Loads) {
     out.i32(i32::try_from(shards.len()).unwrap_or(i32::MAX));
     for (shard, load) in shards {
         out.string(&shard.to_string());
-        if protocol == Protocol::Balanced {
-            out.i64(load.map_or(-1, |load| i64::try_from(load).unwrap_or(i64::MAX)));
-        }
+        out.i64(load.map_or(-1, |load| i64::try_from(load).unwrap_or(i64::MAX)));
     }
 }
 
 /// What names no shard is left out.
-fn read_loads(input: &mut Reader<'_>, protocol: Protocol) -> Result<Loads, StateRecordError> {
+fn read_loads(input: &mut Reader<'_>) -> Result<Loads, StateRecordError> {
     let mut shards = Loads::new();
     for _ in 0..input.i32()? {
         let name = input.str()?;
-        let load = if protocol == Protocol::Balanced { u64::try_from(input.i64()?).ok() } else { None };
+        let load = u64::try_from(input.i64()?).ok();
         shards.extend(name.parse::<Shard>().ok().map(|shard| (shard, load)));
     }
     Ok(shards)

@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 pub use assignment::{FIRST_SHARD_COUNT, assign};
 pub use load::{LoadWatch, Traffic};
-pub use member::{Loads, Member, Protocol, decode_assignment, encode_assignment};
+pub use member::{Loads, Member, PROTOCOL, decode_assignment, encode_assignment};
 
 /// Into how many shares a flow may be split.
 pub const MOST_SHARES: u16 = 1_000;

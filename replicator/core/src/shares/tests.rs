@@ -253,36 +253,17 @@ proptest! {
 
 #[test]
 fn a_worker_reads_what_another_wrote() {
-    let plain = Member {
+    let mut wrote = Member {
         instance: "pod-0".to_owned(),
         address: "10.0.0.1:8080".to_owned(),
         is_draining: true,
-        ..member(300, [0, 299])
-    };
-    let mut wrote = Member {
         site: "west".to_owned(),
         is_at_target: true,
         growing: BTreeSet::from([FLOW.to_owned()]),
-        ..plain.clone()
+        ..member(300, [0, 299])
     };
     wrote.owned.values_mut().take(1).for_each(|load| *load = Some(7));
-    for (protocol, read) in [(Protocol::Balanced, &wrote), (Protocol::Sticky, &plain)] {
-        assert_eq!(Member::decode(wrote.encode(protocol)).as_ref(), Ok(read));
-        assert_eq!(decode_assignment(encode_assignment(&wrote.owned, protocol)).as_ref(), Ok(&read.owned));
-    }
+    assert_eq!(Member::decode(wrote.encode()).as_ref(), Ok(&wrote));
+    assert_eq!(decode_assignment(encode_assignment(&wrote.owned)), Ok(wrote.owned));
     assert_eq!(decode_assignment([]), Ok(Loads::new()));
-}
-
-#[test]
-fn the_first_protocol_keeps_its_bytes() {
-    let wrote = Member {
-        instance: "a".to_owned(),
-        address: "b".to_owned(),
-        site: "west".to_owned(),
-        ..member(12, [3])
-    };
-    let assignment = b"\x00\x00\x00\x00\x00\x01\x0feast--west#3/12";
-    assert_eq!(&encode_assignment(&wrote.owned, Protocol::Sticky)[..], assignment);
-    let metadata = b"\x00\x00\x01a\x01b\x00\x00\x00\x00\x01\x00\x00\x00\x01\x0aeast--west\x00\x00\x00\x0c";
-    assert_eq!(wrote.encode(Protocol::Sticky), [&metadata[..], &assignment[2..]].concat());
 }

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use strait_client::{ClientError, Cluster, ErrorCode, Membership, MembershipConfig};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::{
-    LoadWatch, Loads, Member, Protocol, Shard, assign, decode_assignment, encode_assignment,
+    LoadWatch, Loads, Member, PROTOCOL, Shard, assign, decode_assignment, encode_assignment,
 };
 use strait_replicator_core::state_record::StateRecordError;
 use strait_replicator_flow::configuration;
@@ -250,7 +250,6 @@ impl Worker<'_> {
         let parts = self.following.borrow_and_update().clone();
         self.replace_contexts(&self.shares.wanted().clone());
         self.told = self.describe();
-        let offered = Protocol::ALL.map(|protocol| (protocol.name().to_owned(), self.told.encode(protocol)));
         let membership = match &mut self.membership {
             Some(membership) => membership,
             None => {
@@ -258,10 +257,8 @@ impl Worker<'_> {
                 self.membership.insert(Membership::new(cluster, self.parts.membership(self.session_timeout)))
             }
         };
-        let round = membership.join_offering(offered.into(), reason).await?;
-        let chosen = Protocol::ALL.into_iter().find(|protocol| protocol.name() == membership.protocol());
-        let assignments =
-            round.to_assign.map(|members| assignments(members, chosen.unwrap_or(Protocol::Sticky)));
+        let round = membership.join(self.told.encode(), reason).await?;
+        let assignments = round.to_assign.map(assignments);
         let assigned = decode_assignment(membership.sync(assignments.unwrap_or_default()).await?)?;
         let (group, instance, shares) = (&self.parts.group, &self.parts.instance, assigned.len());
         info!(%group, %instance, generation = round.generation, shares, "the worker group assigned shards (subsets of the flows' partitions) to this worker");
@@ -346,7 +343,7 @@ impl Worker<'_> {
         Ok("the worker was drained or resumed")
     }
 
-    /// Whether the group should assign again because the load has changed. The first protocol cannot tell it the loads.
+    /// Whether the group should assign again because the load has changed.
     fn has_other_load(&mut self) -> bool {
         let now_ms = self.now_ms();
         for shard in self.shares.wanted() {
@@ -354,8 +351,7 @@ impl Worker<'_> {
                 self.loads.observe(shard.clone(), traffic, now_ms);
             }
         }
-        self.membership.as_ref().is_some_and(|membership| membership.protocol() == Protocol::Balanced.name())
-            && self.loads.is_outdated(now_ms)
+        self.loads.is_outdated(now_ms)
     }
 
     fn show(&self) {
@@ -403,7 +399,7 @@ impl WorkerContext {
             group: self.group.clone(),
             instance: self.instance.clone(),
             protocol_type: PROTOCOL_TYPE.to_owned(),
-            protocol: Protocol::Sticky.name().to_owned(),
+            protocol: PROTOCOL.to_owned(),
             session_timeout,
             rebalance_timeout: REBALANCE_TIMEOUT,
         }
@@ -435,7 +431,7 @@ fn is_final(error: &ClientError) -> bool {
 }
 
 /// What each member gets; who can't be understood gets nothing.
-fn assignments(members: Vec<(String, Bytes)>, protocol: Protocol) -> Vec<(String, Bytes)> {
+fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
     let described = members.into_iter().map(|(id, metadata)| {
         let member = Member::decode(&metadata).unwrap_or_else(|error| {
             warn!(member = id, %error, "a worker sent invalid metadata when it joined the worker group, so it is assigned no partitions");
@@ -444,5 +440,5 @@ fn assignments(members: Vec<(String, Bytes)>, protocol: Protocol) -> Vec<(String
         (id, member)
     });
     let assigned = assign(&described.collect());
-    assigned.into_iter().map(|(id, parts)| (id, encode_assignment(&parts, protocol))).collect()
+    assigned.into_iter().map(|(id, parts)| (id, encode_assignment(&parts))).collect()
 }
