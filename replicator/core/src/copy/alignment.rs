@@ -8,13 +8,6 @@ use crate::topic_partition::TopicPartition;
 
 /// Older ranges are merged beyond this number, so that a position stays small.
 const MOST_LATE_RANGES: usize = 8;
-const SAME: &str = "#same";
-const PADDING: &str = "#padding";
-const NO_FILLERS: &str = "#no-fillers";
-const PADDED: &str = "#padded:";
-const LATE: &str = "#late:";
-const LAST_COPY: &str = "#copy:";
-const LEFT_POSITION: &str = "#left:";
 
 /// Where a remote partition does not, or does not yet, have the offsets of its source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,61 +89,14 @@ impl Alignment {
         ranges.sort_by_key(|range| range.first_offset);
         ranges.into_iter().for_each(|range| self.add_late(range, false));
     }
-
-    /// The names under which a stored position lists it.
-    pub fn to_names(&self) -> impl Iterator<Item = String> {
-        let late = self
-            .late
-            .iter()
-            .map(|late| format!("{LATE}{}:{}:{}", late.first_offset, late.last_offset, late.shift));
-        let flags = [(SAME, true), (PADDING, self.is_padding), (NO_FILLERS, self.has_no_fillers)];
-        let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name.to_owned());
-        let left =
-            self.left_position.map(|left| format!("{LEFT_POSITION}{}:{}", left.source_offset, left.sequence));
-        let padded = self.padded.map(|(from, to)| format!("{PADDED}{from}:{to}"));
-        flags
-            .chain(padded)
-            .chain(late)
-            .chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}")))
-            .chain(left)
-    }
-
-    /// `None` if the position was stored without `offsets = "same"`.
-    pub fn from_names<'a>(names: impl Iterator<Item = &'a str> + Clone) -> Option<Self> {
-        let late = names.clone().filter_map(|name| {
-            let mut numbers = name.strip_prefix(LATE)?.split(':').map(|number| number.parse().ok());
-            Some(LateRange {
-                first_offset: numbers.next()??,
-                last_offset: numbers.next()??,
-                shift: numbers.next()??,
-            })
-        });
-        names.clone().any(|name| name == SAME).then(|| Self {
-            is_padding: names.clone().any(|name| name == PADDING),
-            has_no_fillers: names.clone().any(|name| name == NO_FILLERS),
-            padded: names.clone().find_map(|name| {
-                let (from, to) = name.strip_prefix(PADDED)?.split_once(':')?;
-                Some((from.parse().ok()?, to.parse().ok()?))
-            }),
-            late: late.collect(),
-            last_copy: names.clone().find_map(|name| name.strip_prefix(LAST_COPY)?.parse().ok()),
-            left_position: names.clone().find_map(|name| {
-                let (source_offset, sequence) = name.strip_prefix(LEFT_POSITION)?.split_once(':')?;
-                Some(LeftPosition {
-                    source_offset: source_offset.parse().ok()?,
-                    sequence: sequence.parse().ok()?,
-                })
-            }),
-        })
-    }
 }
 
 /// The [`Alignment::padded`] range of each partition of the cluster whose state this is.
 pub fn padded_ranges(state: &State) -> BTreeMap<TopicPartition, (i64, i64)> {
     let ranges = state.iter().filter_map(|record| {
         let (Key::Position { partition, .. }, Value::Position(position)) = record else { return None };
-        let padded = position.alignment()?.padded?;
-        Some((TopicPartition::new(position.remote_topic()?, *partition), padded))
+        let padded = position.alignment.as_ref()?.padded?;
+        Some((TopicPartition::new(position.remote_topic.as_deref()?, *partition), padded))
     });
     ranges.collect()
 }
@@ -172,16 +118,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_bounded_and_survive_storing() {
-        let left_position = Some(LeftPosition { source_offset: 1 << 41, sequence: 7 });
-        let mut alignment = Alignment {
-            is_padding: true,
-            has_no_fillers: true,
-            last_copy: Some(1 << 40),
-            left_position,
-            late: Vec::new(),
-            padded: Some((5, 900)),
-        };
+    fn ranges_are_bounded() {
+        let mut alignment = Alignment::default();
         for first_offset in (0..100).step_by(10) {
             alignment.add_late(
                 LateRange { first_offset, last_offset: first_offset + 2, shift: 1 + first_offset },
@@ -190,8 +128,5 @@ mod tests {
         }
         assert_eq!(alignment.late.len(), MOST_LATE_RANGES);
         assert_eq!(alignment.late[0], LateRange { first_offset: 0, last_offset: 22, shift: 21 });
-        let names = Vec::from_iter(alignment.to_names());
-        assert_eq!(Alignment::from_names(names.iter().map(String::as_str)), Some(alignment));
-        assert_eq!(Alignment::from_names(["#shift"].into_iter()), None);
     }
 }

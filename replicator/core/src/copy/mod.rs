@@ -80,8 +80,10 @@ pub use partition::{
     old_after_ms,
 };
 pub use position::{
-    Beyond, EmptiedTarget, LogExtent, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond,
+    Beyond, EmptiedTarget, LogExtent, NoticedLoss, Position, Sequence, Sequences, TargetEnd, WrittenBatch,
+    beyond,
 };
+pub(crate) use position::{Truncation, TruncationKind};
 pub use provenance::{
     BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts, copying_producers,
 };

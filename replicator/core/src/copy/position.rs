@@ -97,7 +97,7 @@ impl FromIterator<(Origin, Sequence)> for Sequences {
 pub struct Position {
     /// Zero where the source has no topic ids.
     pub source_topic_id: Uuid,
-    /// The topic that the target offsets refer to. Earlier versions and operations do not store it.
+    /// The topic that the target offsets refer to, if it is known. Operations do not store it.
     pub remote_topic: Option<Arc<str>>,
     /// Leader epoch of the last batch before `source_offset`, -1 when it is not known.
     pub leader_epoch: i32,

@@ -3,7 +3,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use strait_wire::ids::Uuid;
 
-use super::{OPTIONAL_VERSION, POSITION_VERSION, StateRecordError, VERSION};
+use super::{NEWEST_VERSION, OPTIONAL_VERSION, StateRecordError, VERSION};
 
 /// Bytes of the longest LEB128 of 64 bits.
 const LONGEST_LENGTH: usize = 10;
@@ -19,6 +19,22 @@ impl Writer {
 
     pub(crate) fn u8(&mut self, value: u8) {
         self.0.put_u8(value);
+    }
+
+    pub(crate) fn bool(&mut self, value: bool) {
+        self.u8(value.into());
+    }
+
+    pub(crate) fn option<T>(&mut self, value: Option<T>, write: impl FnOnce(&mut Self, T)) {
+        self.bool(value.is_some());
+        if let Some(value) = value {
+            write(self, value);
+        }
+    }
+
+    /// The number of items of a list. A flow numbers its origins with 16 bits, and other lists are shorter.
+    pub(crate) fn count(&mut self, items: usize) {
+        self.0.put_u16(u16::try_from(items).unwrap_or(u16::MAX));
     }
 
     pub(crate) fn i8(&mut self, value: i8) {
@@ -72,7 +88,7 @@ impl<'a> Reader<'a> {
         let mut reader = Self { bytes, at: 0, version: VERSION };
         reader.version = reader.i16()?;
         let version = reader.version;
-        let is_known = (VERSION..=POSITION_VERSION).contains(&version) || version == OPTIONAL_VERSION;
+        let is_known = (VERSION..=NEWEST_VERSION).contains(&version) || version == OPTIONAL_VERSION;
         if is_known { Ok(reader) } else { Err(StateRecordError::UnknownVersion { version }) }
     }
 
@@ -88,6 +104,25 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn i8(&mut self) -> Result<i8, StateRecordError> {
         Ok(i8::from_be_bytes(self.array()?))
+    }
+
+    pub(crate) fn bool(&mut self) -> Result<bool, StateRecordError> {
+        self.code(|code| [0, 1].contains(&code).then_some(code == 1))
+    }
+
+    pub(crate) fn option<T>(
+        &mut self,
+        read: impl FnOnce(&mut Self) -> Result<T, StateRecordError>,
+    ) -> Result<Option<T>, StateRecordError> {
+        self.bool()?.then(|| read(self)).transpose()
+    }
+
+    /// The items that follow a [`Writer::count`].
+    pub(crate) fn list<T>(
+        &mut self,
+        read: impl Fn(&mut Self) -> Result<T, StateRecordError>,
+    ) -> Result<Vec<T>, StateRecordError> {
+        (0..u16::from_be_bytes(self.array()?)).map(|_| read(self)).collect()
     }
 
     /// One of the codes that `known` knows.

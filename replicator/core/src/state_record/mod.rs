@@ -4,9 +4,11 @@
 
 mod acl;
 pub(crate) mod codec;
+mod earlier;
 mod feed;
 mod isolation;
 mod key;
+mod position;
 mod principal;
 mod remote_topic;
 mod rewind;
@@ -18,17 +20,18 @@ pub use feed::StoredFeed;
 pub use isolation::Isolation;
 pub use key::Key;
 pub(crate) use key::PRODUCER_SEPARATOR;
+pub use position::StoredPosition;
 pub use remote_topic::RemoteTopic;
 pub use rewind::Corrections;
 pub use setting::Setting;
 pub use state::{Owner, State};
-pub use value::{StoredPosition, Value};
+pub use value::Value;
 
 /// The version of keys, and of values that did not change since the first.
 pub const VERSION: i16 = 0;
-/// The version of positions: with it they carry their offset map. Both are read.
-pub const POSITION_VERSION: i16 = 1;
-/// The version of records that an earlier Strait can do without: it takes them for another writer's, and leaves them out.
+/// The version of positions and owners. A daemon that does not know it stops at the first claim on a shard, before it can misread a position.
+const NEWEST_VERSION: i16 = 2;
+/// The version of records that a reader can do without: if it does not know their kind, it takes them for another writer's.
 const OPTIONAL_VERSION: i16 = LAST_VERSION_OF_STRAIT + 1;
 
 const KIND_PRODUCER: u8 = 1;
@@ -53,7 +56,7 @@ const OPTIONAL_KINDS: [u8; 4] = [KIND_REMOTE_TOPIC, KIND_SETTING, KIND_CLEAN_STO
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateRecordError {
     #[error(
-        "Strait's state record has version {version}, but this program reads only versions up to {POSITION_VERSION}: a newer Strait wrote \
+        "Strait's state record has version {version}, but this program reads only versions up to {NEWEST_VERSION}: a newer Strait wrote \
          the record, so upgrade this Strait instance"
     )]
     UnknownVersion { version: i16 },

@@ -7,11 +7,11 @@ use strait_wire::ids::Uuid;
 
 use super::*;
 use crate::acl_plan::{AclOrigin, Operation, Permission, TopicAcl, TopicPattern};
+use crate::copy::{
+    Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+};
 use crate::principal_plan::{ClientQuota, EntityName, Principal, QuotaEntity, ScramMechanism, ScramUser};
 use crate::topic_origin::ClusterTopic;
-
-/// Version 0, kind position.
-const POSITION_OF_BEFORE: [u8; 3] = [0, 0, 2];
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -26,6 +26,27 @@ fn position_value() -> Value {
         target_offset: -1,
         sequences: vec![("c1".to_owned(), 255)],
         map: Bytes::from_static(&[0xab, 0xcd]),
+        remote_topic: Some("t".into()),
+        accepted_fetch: Some((256, 8)),
+        sequence_shift: 1,
+        filter_hash: 2,
+        marker_follows: true,
+        continues_by_sequence: false,
+        outlives_source: true,
+        noticed_loss: NoticedLoss {
+            lost_from: Some(3),
+            short_end: None,
+            at_source: Some(Truncation { offset: 4, leader_epoch: 5, kind: TruncationKind::Replaced }),
+        },
+        emptied: Some(EmptiedTarget::RefillBetween(6, 7)),
+        alignment: Some(Box::new(Alignment {
+            is_padding: true,
+            has_no_fillers: false,
+            padded: Some((8, 9)),
+            late: vec![LateRange { first_offset: 10, last_offset: 11, shift: 12 }],
+            last_copy: Some(13),
+            left_position: Some(LeftPosition { source_offset: 14, sequence: 15 }),
+        })),
     })
 }
 
@@ -163,7 +184,7 @@ fn values_have_golden_bytes() {
         ),
         (
             position_value(),
-            "0001".to_owned()
+            "0002".to_owned()
                 + "02"
                 + "0000000000000003"
                 + &"11".repeat(16)
@@ -173,7 +194,18 @@ fn values_have_golden_bytes() {
                 + "0001"
                 + "026331"
                 + "000000ff"
-                + "02abcd",
+                + "02abcd"
+                + "010174"
+                + "01000000000000010000000008"
+                + "0000000100000002010001"
+                + "01000000000000000300"
+                + "0100000000000000040000000502"
+                + "010100000000000000060000000000000007"
+                + "010100"
+                + "0100000000000000080000000000000009"
+                + "0001000000000000000a000000000000000b000000000000000c"
+                + "01000000000000000d"
+                + "01000000000000000e0000000f",
         ),
         (
             Value::Loss { reason: "recreated".to_owned(), last_offset: -1, at_ms: 5 },
@@ -185,7 +217,7 @@ fn values_have_golden_bytes() {
         ),
         (
             Value::Owner { instance: "pod-0".to_owned(), generation: 9 },
-            "0000".to_owned() + "03" + "05706f642d30" + "0000000000000009",
+            "0002".to_owned() + "03" + "05706f642d30" + "0000000000000009",
         ),
         (
             Value::Acl(AclOrigin { cluster_id: "c1".to_owned(), topics: TopicPattern::literal("orders") }),
@@ -243,17 +275,8 @@ fn what_is_not_ours_is_named() {
     }
 }
 
-/// Earlier releases take bytes of such a version for another writer's and continue.
 #[test]
-fn earlier_releases_leave_remote_topics_out() {
-    let (flow, source_cluster_id, remote_topic) = ("a--b".to_owned(), "c1".to_owned(), "a.t".to_owned());
-    let key = Key::RemoteTopic { flow, source_cluster_id, remote_topic }.encode();
-    let version = i16::from_be_bytes([key[0], key[1]]);
-    assert!(!StateRecordError::UnknownVersion { version }.is_of_newer_strait());
-}
-
-#[test]
-fn clean_stops_and_feeds_have_golden_bytes_that_earlier_releases_leave_out() {
+fn clean_stops_and_feeds_have_golden_bytes() {
     let text = |text: &str| text.to_owned();
     let feed = StoredFeed {
         topic: text("t"),
@@ -299,15 +322,6 @@ fn codes_of_rules_are_known_or_named() {
 }
 
 #[test]
-fn a_position_of_before_has_no_map() {
-    let mut bytes = position_value().encode().to_vec();
-    bytes[1] = 0;
-    bytes.truncate(bytes.len() - 3);
-    let Ok(Value::Position(position)) = Value::decode(&bytes) else { panic!("a position") };
-    assert_eq!((position.source_offset, position.map), (256, Bytes::new()));
-}
-
-#[test]
 fn every_shorter_value_is_truncated() {
     let bytes = position_value().encode();
     for length in 0..bytes.len() {
@@ -323,7 +337,7 @@ proptest! {
             prop_assert_eq!(&key.encode()[..], &bytes[..]);
         }
         if let Ok(value) = Value::decode(&bytes)
-            && bytes[..3] != POSITION_OF_BEFORE
+            && value.encode()[..2] == bytes[..2]
         {
             prop_assert_eq!(&value.encode()[..], &bytes[..]);
         }
@@ -342,7 +356,7 @@ fn what_others_wrote_is_told_from_what_a_newer_strait_did() {
         (&b"hello"[..], false),
         (b"", false),
         (b"\x00", false),
-        (b"\x00\x02", true),
+        (b"\x00\x03", true),
         (b"\x00\xff\x01", true),
         (b"\x01\x00\x01", false),
         (b"\xff\xff", false),

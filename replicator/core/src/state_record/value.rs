@@ -6,8 +6,9 @@ use strait_wire::ids::Uuid;
 use super::codec::{Reader, Writer};
 use super::{
     KIND_ACL, KIND_CLEAN_STOP, KIND_FEED, KIND_LOSS, KIND_MAP_CHUNK, KIND_OWNER, KIND_POSITION,
-    KIND_PRODUCER, KIND_QUOTA, KIND_REMOTE_TOPIC, KIND_SETTING, KIND_WORKER, OPTIONAL_KINDS,
-    OPTIONAL_VERSION, POSITION_VERSION, RemoteTopic, Setting, StateRecordError, StoredFeed, VERSION, acl,
+    KIND_PRODUCER, KIND_QUOTA, KIND_REMOTE_TOPIC, KIND_SETTING, KIND_WORKER, NEWEST_VERSION, OPTIONAL_KINDS,
+    OPTIONAL_VERSION, RemoteTopic, Setting, StateRecordError, StoredFeed, StoredPosition, VERSION, acl,
+    earlier,
 };
 use crate::acl_plan::AclOrigin;
 
@@ -57,33 +58,15 @@ pub enum Value {
     Feed(StoredFeed),
 }
 
-/// How far a partition is copied.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StoredPosition {
-    /// The owner's generation that wrote it: one of an earlier owner, written later, does not count.
-    pub generation: i64,
-    pub source_topic_id: Uuid,
-    pub leader_epoch: i32,
-    /// Next to copy.
-    pub source_offset: i64,
-    /// Everything copied is below it.
-    pub target_offset: i64,
-    /// Sequence of the next record, by origin cluster id.
-    pub sequences: Vec<(String, i32)>,
-    /// The newest part of the offset map; empty in records of before there was one.
-    pub map: Bytes,
-}
-
 impl Value {
     /// The bytes of the value.
     pub fn encode(&self) -> Bytes {
         let mut out = Writer::new(match self {
-            Self::Position(_) => POSITION_VERSION,
+            Self::Position(_) | Self::Owner { .. } => NEWEST_VERSION,
             Self::RemoteTopic(_) | Self::Setting(_) | Self::CleanStop { .. } | Self::Feed(_) => {
                 OPTIONAL_VERSION
             }
             Self::Producer { .. }
-            | Self::Owner { .. }
             | Self::Loss { .. }
             | Self::MapChunk { .. }
             | Self::Acl(_)
@@ -132,7 +115,7 @@ impl Value {
             }
             Self::Worker { is_draining } => {
                 out.u8(KIND_WORKER);
-                out.u8(u8::from(*is_draining));
+                out.bool(*is_draining);
             }
             Self::Setting(setting) => {
                 out.u8(KIND_SETTING);
@@ -155,7 +138,7 @@ impl Value {
         let mut input = Reader::new(bytes.as_ref())?;
         let kind = input.u8()?;
         match kind {
-            KIND_POSITION if input.version != OPTIONAL_VERSION => {}
+            KIND_POSITION | KIND_OWNER if input.version != OPTIONAL_VERSION => {}
             kind if OPTIONAL_KINDS.contains(&kind) => input.only(OPTIONAL_VERSION)?,
             _ => input.only(VERSION)?,
         }
@@ -165,6 +148,7 @@ impl Value {
                 producer_epoch: input.i16()?,
                 target_cluster_id: input.string()?,
             },
+            KIND_POSITION if input.version < NEWEST_VERSION => Self::Position(earlier::position(&mut input)?),
             KIND_POSITION => Self::Position(StoredPosition::read(&mut input)?),
             KIND_OWNER => Self::Owner { instance: input.string()?, generation: input.i64()? },
             KIND_LOSS => {
@@ -182,49 +166,10 @@ impl Value {
             KIND_SETTING => Self::Setting(Setting::read(&mut input)?),
             KIND_CLEAN_STOP => Self::CleanStop { generation: input.i64()? },
             KIND_FEED => Self::Feed(StoredFeed::read(&mut input)?),
-            KIND_WORKER => {
-                let known = |code| [0, 1].contains(&code).then_some(code == 1);
-                Self::Worker { is_draining: input.code(known)? }
-            }
+            KIND_WORKER => Self::Worker { is_draining: input.bool()? },
             kind => return Err(StateRecordError::UnknownKind { kind, version: input.version }),
         };
         input.finish()?;
         Ok(value)
-    }
-}
-
-impl StoredPosition {
-    fn write(&self, out: &mut Writer) {
-        out.i64(self.generation);
-        out.uuid(self.source_topic_id);
-        out.i32(self.leader_epoch);
-        out.i64(self.source_offset);
-        out.i64(self.target_offset);
-        // A flow numbers its origins with 16 bits.
-        out.i16(i16::from_ne_bytes((self.sequences.len() as u16).to_ne_bytes()));
-        for (origin, sequence) in &self.sequences {
-            out.string(origin);
-            out.i32(*sequence);
-        }
-        out.bytes(&self.map);
-    }
-
-    fn read(input: &mut Reader<'_>) -> Result<Self, StateRecordError> {
-        let mut position = Self {
-            generation: input.i64()?,
-            source_topic_id: input.uuid()?,
-            leader_epoch: input.i32()?,
-            source_offset: input.i64()?,
-            target_offset: input.i64()?,
-            sequences: Vec::new(),
-            map: Bytes::new(),
-        };
-        for _ in 0..u16::from_ne_bytes(input.i16()?.to_ne_bytes()) {
-            position.sequences.push((input.string()?, input.i32()?));
-        }
-        if input.version >= POSITION_VERSION {
-            position.map = Bytes::copy_from_slice(input.bytes()?);
-        }
-        Ok(position)
     }
 }

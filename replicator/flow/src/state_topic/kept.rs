@@ -49,7 +49,7 @@ impl Kept {
             return false;
         };
         self.positions == Positions::OfProvenance
-            && position.alignment().is_none_or(|alignment| alignment.padded.is_none())
+            && position.alignment.as_deref().is_none_or(|alignment| alignment.padded.is_none())
     }
 
     fn has_position(&self, (flow, topic, partition): (&str, &str, i32)) -> bool {

@@ -128,7 +128,7 @@ async fn translated_topics(
             if *flow == id && names.contains(topic) =>
         {
             let differs = position.target_offset > 0 && position.target_offset != position.source_offset;
-            (differs && position.alignment().is_none()).then(|| topic.clone())
+            (differs && position.alignment.is_none()).then(|| topic.clone())
         }
         _ => None,
     });

@@ -3,9 +3,6 @@
 //! A recopy, a rebuilt target and the repair of a cluster after a failover are all the same job: a flow that runs from a position
 //! with [`EmptiedTarget::RefillBetween`].
 
-const REFILLS: &str = "#refill:";
-const REPORTS: &str = "#unreturned:";
-
 /// What becomes of the batches that came from the target and are no longer there. Each variant has an offset that the source had
 /// reached before the remote partition was seen empty. Later batches from the target are dropped as usual.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,41 +30,11 @@ impl EmptiedTarget {
             Self::ReportUntil(end) => Self::ReportUntil(end.min(offset)),
         }
     }
-
-    pub(super) fn to_name(self) -> String {
-        match self {
-            Self::RefillBetween(..=0, end) => format!("{REFILLS}{end}"),
-            Self::RefillBetween(from, end) => format!("{REFILLS}{from}-{end}"),
-            Self::ReportUntil(end) => format!("{REPORTS}{end}"),
-        }
-    }
-
-    pub(super) fn from_name(name: &str) -> Option<Self> {
-        if let Some((from, end)) = name.strip_prefix(REFILLS).and_then(|range| range.split_once('-')) {
-            return Some(Self::RefillBetween(from.parse().ok()?, end.parse().ok()?));
-        }
-        let end = |prefix| name.strip_prefix(prefix)?.parse().ok();
-        end(REFILLS).map(|end| Self::RefillBetween(0, end)).or_else(|| end(REPORTS).map(Self::ReportUntil))
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::copy::Position;
-
-    #[test]
-    fn it_is_stored_with_the_position() {
-        for emptied in [
-            None,
-            Some(EmptiedTarget::RefillBetween(0, 1 << 40)),
-            Some(EmptiedTarget::RefillBetween(3, 9)),
-            Some(EmptiedTarget::ReportUntil(7)),
-        ] {
-            let position = Position { emptied, ..Position::beginning_at(Default::default(), 0) };
-            assert_eq!(Position::from_stored(&position.to_stored(&[], 1), &[]).emptied, emptied);
-        }
-    }
 
     #[test]
     fn it_does_not_cover_records_that_replace_lost_ones() {

@@ -1,8 +1,4 @@
 //! Converts a position to and from its record in the state topic.
-//!
-//! The record lists sequences by the cluster id of their origin, and every version of Strait ignores ids that it does
-//! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
-//! earlier version can still read the record during a rolling upgrade or after a rollback.
 
 use std::ops::Range;
 
@@ -11,45 +7,30 @@ use crate::copy::LateRange;
 use crate::offset_map::OffsetMap;
 use crate::state_record::StoredPosition;
 
-const SEQUENCE_SHIFT: &str = "#shift";
-const FILTER_HASH: &str = "#filter";
-const MARKER_FOLLOWS: &str = "#marker";
-const CONTINUES_BY_SEQUENCE: &str = "#stretch";
-const OUTLIVES_SOURCE: &str = "#outlives";
-const REMOTE_TOPIC: &str = "#to:";
-/// Is followed by the source offset, so that it does not outlive a change of that offset. Its value is the leader epoch.
-const ACCEPTED_FETCH: &str = "#accepted:";
-
 impl Position {
     /// The record that an owner of this `generation` stores. `origins` has the cluster ids by their number.
     pub fn to_stored(&self, origins: &[String], generation: i64) -> StoredPosition {
         let sequences = self.sequences.iter().filter_map(|(origin, sequence)| {
             Some((origins.get(usize::from(origin.0))?.clone(), sequence.value()))
         });
-        let added = [
-            (SEQUENCE_SHIFT, self.sequence_shift.value()),
-            (FILTER_HASH, self.filter_hash),
-            (MARKER_FOLLOWS, self.marker_follows.into()),
-            (CONTINUES_BY_SEQUENCE, self.continues_by_sequence.into()),
-            (OUTLIVES_SOURCE, self.outlives_source.into()),
-        ];
-        let added = added.into_iter().filter(|(_, value)| *value != 0);
-        let names = self.alignment.iter().flat_map(Alignment::to_names).chain(self.noticed_loss.to_names());
-        let names = names.chain(self.emptied.map(EmptiedTarget::to_name));
-        let accepted = self.accepting_epoch(self.source_offset);
         StoredPosition {
             generation,
             source_topic_id: self.source_topic_id,
             leader_epoch: self.leader_epoch,
             source_offset: self.source_offset,
             target_offset: self.target_offset,
-            sequences: sequences
-                .chain(added.map(|(name, value)| (name.to_owned(), value)))
-                .chain(names.map(|name| (name, 1)))
-                .chain(self.remote_topic.iter().map(|topic| (format!("{REMOTE_TOPIC}{topic}"), 1)))
-                .chain(accepted.map(|epoch| (format!("{ACCEPTED_FETCH}{}", self.source_offset), epoch)))
-                .collect(),
+            sequences: sequences.collect(),
             map: self.map.clone(),
+            remote_topic: self.remote_topic.clone(),
+            accepted_fetch: self.accepted_fetch.filter(|(offset, _)| *offset == self.source_offset),
+            sequence_shift: self.sequence_shift.value(),
+            filter_hash: self.filter_hash,
+            marker_follows: self.marker_follows,
+            continues_by_sequence: self.continues_by_sequence,
+            outlives_source: self.outlives_source,
+            noticed_loss: self.noticed_loss,
+            emptied: self.emptied,
+            alignment: self.alignment.clone().map(Box::new),
         }
     }
 
@@ -59,28 +40,22 @@ impl Position {
             let origin = origins.iter().position(|origin| origin == cluster_id)?;
             Some((Origin(u16::try_from(origin).ok()?), Sequence::new(*sequence)?))
         });
-        let added = |wanted: &str| {
-            stored.sequences.iter().find(|(name, _)| name == wanted).map_or(0, |(_, value)| *value)
-        };
         Self {
             source_topic_id: stored.source_topic_id,
-            remote_topic: stored.remote_topic().map(Into::into),
+            remote_topic: stored.remote_topic.clone(),
             leader_epoch: stored.leader_epoch,
-            accepted_fetch: stored
-                .sequences
-                .iter()
-                .find_map(|(name, epoch)| Some((name.strip_prefix(ACCEPTED_FETCH)?.parse().ok()?, *epoch))),
+            accepted_fetch: stored.accepted_fetch,
             source_offset: stored.source_offset,
             sequences: sequences.collect(),
-            sequence_shift: Sequence::from_offset(added(SEQUENCE_SHIFT).into()),
-            filter_hash: added(FILTER_HASH),
+            sequence_shift: Sequence::from_offset(stored.sequence_shift.into()),
+            filter_hash: stored.filter_hash,
             target_offset: stored.target_offset,
-            marker_follows: added(MARKER_FOLLOWS) != 0,
-            continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
-            outlives_source: added(OUTLIVES_SOURCE) != 0,
-            noticed_loss: NoticedLoss::from_names(stored.sequences.iter().map(|(name, _)| name.as_str())),
-            emptied: stored.emptied(),
-            alignment: stored.alignment(),
+            marker_follows: stored.marker_follows,
+            continues_by_sequence: stored.continues_by_sequence,
+            outlives_source: stored.outlives_source,
+            noticed_loss: stored.noticed_loss,
+            emptied: stored.emptied,
+            alignment: stored.alignment.as_deref().cloned(),
             map: stored.map.clone(),
         }
     }
@@ -89,16 +64,14 @@ impl Position {
 impl StoredPosition {
     /// This position, which replaces `earlier` and must not forget [`Position::outlives_source`].
     pub fn replacing(mut self, earlier: Option<&Self>) -> Self {
-        let names = earlier.into_iter().flat_map(|earlier| &earlier.sequences);
-        self.sequences.extend(names.filter(|(name, _)| name == OUTLIVES_SOURCE).cloned());
+        self.outlives_source |= earlier.is_some_and(|earlier| earlier.outlives_source);
         self
     }
 
     /// This position with the late records of the `reverse` flow's position, which have other offsets in this direction too. `None` if
     /// there is nothing to add.
     pub fn with_shifts_of(&self, reverse: &Self) -> Option<Self> {
-        let before = self.alignment()?;
-        let mut alignment = before.clone();
+        let mut alignment = self.alignment.clone()?;
         // A copy that was made before offsets had to be equal may never have been aligned. Equal ends prove nothing, because a
         // marker of the flow can make up for an offset that it has left out.
         let has_other_offsets = reverse.source_offset != reverse.copy_end()
@@ -110,27 +83,26 @@ impl StoredPosition {
                 shift: 0,
             }]
         });
-        alignment.add_reversed(&reverse.alignment().map(|alignment| alignment.late).or(unaligned)?);
-        let old_names = Vec::from_iter(before.to_names());
-        let others = self.sequences.iter().filter(|(name, _)| !old_names.contains(name)).cloned();
-        let sequences = others.chain(alignment.to_names().map(|name| (name, 1))).collect();
-        (alignment != before).then(|| Self { sequences, ..self.clone() })
+        let late = reverse.alignment.as_ref().map(|alignment| alignment.late.clone());
+        alignment.add_reversed(&late.or(unaligned)?);
+        let alignment = Some(alignment);
+        (alignment != self.alignment).then(|| Self { alignment, ..self.clone() })
     }
 
     /// The target offset from which the copy is lost, if the partition has stopped at such a loss.
     pub fn lost_at_target(&self) -> Option<i64> {
-        NoticedLoss::from_names(self.sequences.iter().map(|(name, _)| name.as_str())).kept_end()
+        self.noticed_loss.kept_end()
     }
 
     /// The offset from which the flow has found that its source no longer has the records that it copied.
     pub fn lost_at_source(&self) -> Option<i64> {
-        Position::from_stored(self, &[]).noticed_loss.at_source.map(|truncation| truncation.offset)
+        self.noticed_loss.at_source.map(|truncation| truncation.offset)
     }
 
     /// The sum of the sequences of all origins. `None` if the position has none.
     pub fn total_sequence(&self) -> Option<Sequence> {
-        let sequences = self.sequences.iter().filter(|(name, _)| !name.starts_with('#'));
-        sequences
+        self.sequences
+            .iter()
             .map(|(_, sequence)| i64::from(*sequence))
             .reduce(i64::wrapping_add)
             .map(Sequence::from_offset)
@@ -138,44 +110,38 @@ impl StoredPosition {
 
     /// The target offset behind the copy, including the marker of its last transaction.
     pub fn copy_end(&self) -> i64 {
-        self.target_offset + i64::from(self.sequences.iter().any(|(name, _)| name == MARKER_FOLLOWS))
+        self.target_offset + i64::from(self.marker_follows)
     }
 
     /// This position behind source offsets that have only copies of the target's records, whose originals are below `target_end`. `None`
     /// if the partition has unfinished work at this position.
     pub fn passing_to(&self, source_offset: i64, target_end: i64) -> Option<Self> {
-        let Position { emptied, noticed_loss, alignment, .. } = Position::from_stored(self, &[]);
+        let alignment = self.alignment.as_deref();
         let is_unaligned = |alignment: &Alignment| {
             alignment.is_padding
                 || alignment.left_position.is_some()
                 || self.source_offset != self.target_offset
                 || target_end < source_offset
         };
-        let is_refilling = emptied.is_some() && !(1..=self.source_offset).contains(&self.refill().end);
-        if is_refilling
-            || noticed_loss != NoticedLoss::default()
-            || alignment.as_ref().is_some_and(is_unaligned)
+        let is_refilling = self.emptied.is_some() && !(1..=self.source_offset).contains(&self.refill().end);
+        if is_refilling || self.noticed_loss != NoticedLoss::default() || alignment.is_some_and(is_unaligned)
         {
             return None;
         }
-        let mut passed = Self { source_offset, leader_epoch: -1, ..self.clone() };
-        passed.sequences.retain(|(name, _)| name != CONTINUES_BY_SEQUENCE);
+        let mut passed =
+            Self { source_offset, leader_epoch: -1, continues_by_sequence: false, ..self.clone() };
         // Without sequences, a flow takes everything behind its target offset for records that it may write twice.
-        if alignment.is_some() || self.total_sequence().is_none() {
+        if alignment.is_some() || self.sequences.is_empty() {
             passed.target_offset =
                 if alignment.is_some() { source_offset } else { target_end.max(self.target_offset) };
-            passed.sequences.retain(|(name, _)| name != MARKER_FOLLOWS);
+            passed.marker_follows = false;
         }
         Some(passed)
     }
 
-    fn emptied(&self) -> Option<EmptiedTarget> {
-        self.sequences.iter().find_map(|(name, _)| EmptiedTarget::from_name(name))
-    }
-
     /// The source offsets at which the batches that came from the target are copied too.
     pub fn refill(&self) -> Range<i64> {
-        match self.emptied() {
+        match self.emptied {
             Some(EmptiedTarget::RefillBetween(from, end)) => from..end,
             _ => 0..0,
         }
@@ -183,20 +149,9 @@ impl StoredPosition {
 
     /// This position with another [`Self::refill`].
     pub fn refilling(mut self, offsets: Range<i64>) -> Self {
-        let refill = EmptiedTarget::RefillBetween(offsets.start, offsets.end);
-        self.sequences.retain(|(name, _)| EmptiedTarget::from_name(name).is_none());
-        self.sequences.extend((offsets.end > 0).then(|| (refill.to_name(), 1)));
+        self.emptied =
+            (offsets.end > 0).then(|| EmptiedTarget::RefillBetween(offsets.start.max(0), offsets.end));
         self
-    }
-
-    /// See [`Position::remote_topic`].
-    pub fn remote_topic(&self) -> Option<&str> {
-        self.sequences.iter().find_map(|(name, _)| name.strip_prefix(REMOTE_TOPIC))
-    }
-
-    /// `None` if the partition is not copied with `offsets = "same"`.
-    pub fn alignment(&self) -> Option<Alignment> {
-        Alignment::from_names(self.sequences.iter().map(|(name, _)| name.as_str()))
     }
 }
 
@@ -249,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sequences_of_an_earlier_version_equal_source_offsets() {
+    fn without_a_shift_gap_free_sequences_equal_source_offsets() {
         for (sequence, is_gap_free) in [(500, true), (480, false)] {
             let sequences = vec![("east".to_owned(), sequence)];
             let stored = StoredPosition { source_offset: 500, sequences, ..StoredPosition::default() };

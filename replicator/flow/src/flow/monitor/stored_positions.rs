@@ -241,7 +241,7 @@ async fn follow(target: Cluster, view: &mut StateView) -> Result<(), StateError>
 
 fn same_offsets_of(position: &StoredPosition) -> Option<SameOffsetsStatus> {
     let padding_offsets = (position.source_offset - position.target_offset).max(0);
-    position.alignment().map(|alignment| SameOffsetsStatus::new(&alignment, padding_offsets))
+    position.alignment.as_deref().map(|alignment| SameOffsetsStatus::new(alignment, padding_offsets))
 }
 
 fn positions_of(state: &State, flow: &str, source_cluster_id: &str) -> Positions {

@@ -91,7 +91,7 @@ impl Planner {
         let source = context.source.metadata().await;
         let positions = Vec::from_iter(positions.filter(|(topic, ..)| source.topics.contains_key(*topic)));
         let has_copies = |position: &StoredPosition| {
-            position.alignment().is_some_and(|alignment| alignment.last_copy.is_some())
+            position.alignment.as_deref().is_some_and(|alignment| alignment.last_copy.is_some())
         };
         let with_copies = BTreeSet::from_iter(
             positions.iter().filter(|(.., position)| has_copies(position)).map(|(topic, ..)| *topic),

@@ -74,7 +74,7 @@ impl Steps {
         let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
         let last_holes = match leg.flow.may_keep_offsets() {
-            true => leg.stored_as(|position| position.alignment()?.last_copy).await?,
+            true => leg.stored_as(|position| position.alignment.as_ref()?.last_copy).await?,
             false => BTreeMap::new(),
         };
         let arrived = self.arrived_at(from.other(), &readers).await?;

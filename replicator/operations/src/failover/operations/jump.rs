@@ -144,8 +144,10 @@ impl Steps {
             let Some(remote) = copied.get(&source.0).map(|remote| (remote.clone(), source.1)) else {
                 continue;
             };
-            let padding =
-                position.alignment().filter(|alignment| alignment.is_padding && !alignment.has_no_fillers);
+            let padding = position
+                .alignment
+                .as_deref()
+                .filter(|alignment| alignment.is_padding && !alignment.has_no_fillers);
             padded.extend(
                 padding.and_then(|alignment| alignment.padded).map(|offsets| (remote.clone(), offsets)),
             );

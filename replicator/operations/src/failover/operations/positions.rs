@@ -193,7 +193,7 @@ async fn choose(
         let map = stored.filter(|_| facts.keeps_map(start)).map(|earlier| earlier.map.clone());
         let home_end = stable_ends.get(place).filter(|_| start.refills).copied().unwrap_or(facts.home_end);
         let position = StoredPosition {
-            sequences: if facts.aligns() { equal_offsets() } else { Vec::new() },
+            alignment: facts.aligns().then(equal_offsets),
             map: map.unwrap_or_default(),
             ..position_at(topic.id, start.remote_offset, home_end)
         }
@@ -291,7 +291,7 @@ pub(super) async fn pass_expired_jump(steps: &Steps, starting: &Starting) -> Res
                 .then(|| (remote.clone(), earlier.source_offset, copied.target_offset - 1)),
         );
         let position = StoredPosition {
-            sequences: equal_offsets(),
+            alignment: Some(equal_offsets()),
             ..position_at(earlier.source_topic_id, start.remote_offset, *home_end)
         };
         records.push((remote, position.replacing(Some(earlier)).refilling(earlier.refill())));
@@ -356,5 +356,5 @@ async fn begins_with_copy(leg: &Leg, place: &Place, offsets: Range<i64>) -> Resu
 /// A flow stores a position before it has found out whether it can keep the offsets of a partition.
 fn has_begun(position: &StoredPosition, topic_id: Uuid) -> bool {
     [topic_id, Uuid::ZERO].contains(&position.source_topic_id)
-        && (position.source_offset > 0 || position.alignment().is_some())
+        && (position.source_offset > 0 || position.alignment.is_some())
 }

@@ -469,7 +469,7 @@ impl Leg {
             return Ok(());
         }
         let unfilled = self.stored().await?.into_iter().filter_map(|(place, position)| {
-            let is_aligned = position.alignment().is_some_and(|alignment| !alignment.is_padding);
+            let is_aligned = position.alignment.as_ref().is_some_and(|alignment| !alignment.is_padding);
             let offsets = position.source_offset - position.target_offset;
             (!is_aligned && ends.contains_key(&place) && self.flow.keeps_offsets(&place.0))
                 .then_some((place, offsets))
@@ -774,9 +774,9 @@ pub(super) fn newest_positions<'a>(
     })
 }
 
-/// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
-pub(super) fn equal_offsets() -> Vec<(String, i32)> {
-    Alignment::default().to_names().map(|name| (name, 1)).collect()
+/// The alignment of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
+pub(super) fn equal_offsets() -> Box<Alignment> {
+    Box::default()
 }
 
 /// A new position in the source topic with this id.

@@ -304,7 +304,7 @@ impl Steps {
             let refilled = returned.get(&remote).filter(|_| leg.flow.keeps_offsets(&place.0));
             let position = match refilled {
                 Some(refilled) => StoredPosition {
-                    sequences: equal_offsets(),
+                    alignment: Some(equal_offsets()),
                     ..position_at(source_topic_id, refilled.target_offset, refilled.source_offset)
                 },
                 None => position_at(

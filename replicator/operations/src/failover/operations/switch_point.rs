@@ -122,7 +122,7 @@ impl Steps {
             |((topic, partition), position)| {
                 let remote = selection.policy.remote_topic(flow.name_of_source(), &topic);
                 let is_current = selection.moves(&topic)
-                    && position.remote_topic().is_none_or(|written| written == remote);
+                    && position.remote_topic.as_deref().is_none_or(|written| written == remote);
                 is_current.then_some(((remote, partition), position.target_offset))
             },
         ));

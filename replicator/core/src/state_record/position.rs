@@ -1,0 +1,170 @@
+//! The record of a position, and its bytes.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use strait_wire::ids::Uuid;
+
+use super::StateRecordError;
+use super::codec::{Reader, Writer};
+use crate::copy::{
+    Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+};
+
+/// The index of each is its code.
+const TRUNCATION_KINDS: [TruncationKind; 4] = [
+    TruncationKind::Shortened,
+    TruncationKind::ShortenedEarlier,
+    TruncationKind::Replaced,
+    TruncationKind::ReplacedEarlier,
+];
+
+/// How far a partition is copied. [`Position`](crate::copy::Position) explains the fields that it has too.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StoredPosition {
+    /// The owner's generation that wrote it: one of an earlier owner, written later, does not count.
+    pub generation: i64,
+    pub source_topic_id: Uuid,
+    pub leader_epoch: i32,
+    /// Next to copy.
+    pub source_offset: i64,
+    /// Everything copied is below it.
+    pub target_offset: i64,
+    /// Sequence of the next record, by origin cluster id.
+    pub sequences: Vec<(String, i32)>,
+    /// The newest part of the offset map; empty if it is unknown.
+    pub map: Bytes,
+    /// `None` if it is unknown.
+    pub remote_topic: Option<Arc<str>>,
+    pub accepted_fetch: Option<(i64, i32)>,
+    pub sequence_shift: i32,
+    pub filter_hash: i32,
+    pub marker_follows: bool,
+    pub continues_by_sequence: bool,
+    pub outlives_source: bool,
+    pub noticed_loss: NoticedLoss,
+    pub emptied: Option<EmptiedTarget>,
+    /// It is boxed because readers keep many positions, and few have one.
+    pub alignment: Option<Box<Alignment>>,
+}
+
+impl StoredPosition {
+    pub(super) fn write(&self, out: &mut Writer) {
+        out.i64(self.generation);
+        out.uuid(self.source_topic_id);
+        out.i32(self.leader_epoch);
+        out.i64(self.source_offset);
+        out.i64(self.target_offset);
+        out.count(self.sequences.len());
+        for (origin, sequence) in &self.sequences {
+            out.string(origin);
+            out.i32(*sequence);
+        }
+        out.bytes(&self.map);
+        out.option(self.remote_topic.as_deref(), Writer::string);
+        out.option(self.accepted_fetch, |out, (offset, leader_epoch)| {
+            out.i64(offset);
+            out.i32(leader_epoch);
+        });
+        out.i32(self.sequence_shift);
+        out.i32(self.filter_hash);
+        out.bool(self.marker_follows);
+        out.bool(self.continues_by_sequence);
+        out.bool(self.outlives_source);
+        write_loss(out, self.noticed_loss);
+        out.option(self.emptied, |out, emptied| {
+            let refills_from = match emptied {
+                EmptiedTarget::RefillBetween(from, _) => Some(from),
+                EmptiedTarget::ReportUntil(_) => None,
+            };
+            out.option(refills_from, Writer::i64);
+            out.i64(emptied.end());
+        });
+        out.option(self.alignment.as_deref(), write_alignment);
+    }
+
+    pub(super) fn read(input: &mut Reader<'_>) -> Result<Self, StateRecordError> {
+        Ok(Self {
+            generation: input.i64()?,
+            source_topic_id: input.uuid()?,
+            leader_epoch: input.i32()?,
+            source_offset: input.i64()?,
+            target_offset: input.i64()?,
+            sequences: input.list(|input| Ok((input.string()?, input.i32()?)))?,
+            map: Bytes::copy_from_slice(input.bytes()?),
+            remote_topic: input.option(|input| Ok(input.str()?.into()))?,
+            accepted_fetch: input.option(|input| Ok((input.i64()?, input.i32()?)))?,
+            sequence_shift: input.i32()?,
+            filter_hash: input.i32()?,
+            marker_follows: input.bool()?,
+            continues_by_sequence: input.bool()?,
+            outlives_source: input.bool()?,
+            noticed_loss: read_loss(input)?,
+            emptied: input.option(|input| {
+                Ok(match input.option(Reader::i64)? {
+                    Some(from) => EmptiedTarget::RefillBetween(from, input.i64()?),
+                    None => EmptiedTarget::ReportUntil(input.i64()?),
+                })
+            })?,
+            alignment: input.option(read_alignment)?.map(Box::new),
+        })
+    }
+}
+
+fn write_loss(out: &mut Writer, loss: NoticedLoss) {
+    out.option(loss.lost_from, Writer::i64);
+    out.option(loss.short_end, Writer::i64);
+    out.option(loss.at_source, |out, truncation| {
+        out.i64(truncation.offset);
+        out.i32(truncation.leader_epoch);
+        out.u8(TRUNCATION_KINDS.iter().take_while(|kind| **kind != truncation.kind).count() as u8);
+    });
+}
+
+fn read_loss(input: &mut Reader<'_>) -> Result<NoticedLoss, StateRecordError> {
+    Ok(NoticedLoss {
+        lost_from: input.option(Reader::i64)?,
+        short_end: input.option(Reader::i64)?,
+        at_source: input.option(|input| {
+            Ok(Truncation {
+                offset: input.i64()?,
+                leader_epoch: input.i32()?,
+                kind: input.code(|code| TRUNCATION_KINDS.get(usize::try_from(code).ok()?).copied())?,
+            })
+        })?,
+    })
+}
+
+fn write_alignment(out: &mut Writer, alignment: &Alignment) {
+    out.bool(alignment.is_padding);
+    out.bool(alignment.has_no_fillers);
+    out.option(alignment.padded, |out, (from, to)| {
+        out.i64(from);
+        out.i64(to);
+    });
+    out.count(alignment.late.len());
+    for late in &alignment.late {
+        out.i64(late.first_offset);
+        out.i64(late.last_offset);
+        out.i64(late.shift);
+    }
+    out.option(alignment.last_copy, Writer::i64);
+    out.option(alignment.left_position, |out, left| {
+        out.i64(left.source_offset);
+        out.i32(left.sequence);
+    });
+}
+
+fn read_alignment(input: &mut Reader<'_>) -> Result<Alignment, StateRecordError> {
+    Ok(Alignment {
+        is_padding: input.bool()?,
+        has_no_fillers: input.bool()?,
+        padded: input.option(|input| Ok((input.i64()?, input.i64()?)))?,
+        late: input.list(|input| {
+            Ok(LateRange { first_offset: input.i64()?, last_offset: input.i64()?, shift: input.i64()? })
+        })?,
+        last_copy: input.option(Reader::i64)?,
+        left_position: input
+            .option(|input| Ok(LeftPosition { source_offset: input.i64()?, sequence: input.i32()? }))?,
+    })
+}
