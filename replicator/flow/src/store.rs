@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sled::{Batch, IVec, Tree};
-use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
+use strait_replicator_core::state_record::{Key, State, StateRecordError};
 use strait_wire::ids::Uuid;
 
 /// Where a copy ends in the topic.
@@ -88,7 +88,7 @@ impl Store {
     ) -> Result<Option<(State, Progress)>, StoreError> {
         let tree = self.tree(topic)?;
         let Some(progress) = progress_of(&tree)? else { return Ok(None) };
-        Ok(Some((State::restored(entries_of(&tree, skips)?), progress)))
+        Ok(Some((state_of(&tree, skips)?, progress)))
     }
 
     /// Whether no other shard of the flow has just been given the turn to write a copy.
@@ -129,9 +129,7 @@ impl Store {
     /// All copies, of whichever clusters.
     pub fn copies(&self) -> Result<Vec<State>, StoreError> {
         let names = self.database.tree_names().into_iter().filter(|name| name.starts_with(b"state/"));
-        names
-            .map(|name| Ok(State::restored(entries_of(&self.database.open_tree(name)?, |_| false)?)))
-            .collect()
+        names.map(|name| state_of(&self.database.open_tree(name)?, |_| false)).collect()
     }
 
     /// Saves the changes of flows that a cluster stores, for a start during which the cluster is unreachable.
@@ -190,15 +188,15 @@ impl Store {
     }
 }
 
-fn entries_of(tree: &Tree, skips: impl Fn(&[u8]) -> bool) -> Result<Vec<(Key, Value)>, StoreError> {
-    let mut entries = Vec::new();
+fn state_of(tree: &Tree, skips: impl Fn(&[u8]) -> bool) -> Result<State, StoreError> {
+    let mut state = State::default();
     for record in tree.scan_prefix([RECORD]) {
         let (key, value) = record?;
         if !skips(&key[1..]) {
-            entries.push((Key::decode(&key[1..])?, Value::decode(&value)?));
+            state.restore(&key[1..], &value)?;
         }
     }
-    Ok(entries)
+    Ok(state)
 }
 
 fn prefix_of(cluster_id: &str) -> String {

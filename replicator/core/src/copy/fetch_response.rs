@@ -116,8 +116,6 @@ pub struct Intake<'a> {
     pub source_end: i64,
     /// The largest batch that a request to the target can carry, if the target has reported its limit.
     pub largest_batch: Option<usize>,
-    /// The end of a refill that version 0.3.0 has stored beside the position, or 0.
-    pub refills_until: i64,
 }
 
 impl Intake<'_> {
@@ -129,8 +127,7 @@ impl Intake<'_> {
         rewriter: &mut Rewriter,
         replicator: &mut PartitionReplicator,
     ) -> Result<(), IntakeError> {
-        let emptied =
-            replicator.position().emptied.or(Some(EmptiedTarget::RefillBetween(0, self.refills_until)));
+        let emptied = replicator.position().emptied;
         let mut read = Ok(());
         let mut entries = Vec::new();
         for entry in entries_of(data) {

@@ -393,7 +393,7 @@ mod tests {
 
     fn transactions_back(producer_id: i64) -> Vec<(Key, Value)> {
         let id = TransactionalId::first_of(&Shard::whole("west--east"));
-        route("west", "east").transactional_producer_records(&id, identity(producer_id))
+        vec![route("west", "east").transactional_producer_record(&id, identity(producer_id))]
     }
 
     #[test]

@@ -34,22 +34,14 @@ impl Route {
         (Key::Producer { flow, origin_cluster_id, transactional: false }, self.producer(identity))
     }
 
-    /// The records that publish a producer id of a transactional id.
+    /// The record that publishes a producer id of a transactional id.
     ///
     /// Kafka forgets an unused transactional id, and then gives it a new producer id, while the records of the old one stay in the log.
-    /// So each producer id has a key of its own. Earlier versions find a shard's open transaction under the name of the shard alone.
-    pub fn transactional_producer_records(
-        &self,
-        id: &TransactionalId,
-        identity: Identity,
-    ) -> Vec<(Key, Value)> {
-        let names = [id.stored_name(identity.producer_id)].into_iter();
-        let keys = names.chain((id.spare == 0).then(|| id.shard.to_string())).map(|flow| Key::Producer {
-            flow,
-            origin_cluster_id: self.source_cluster_id.clone(),
-            transactional: true,
-        });
-        keys.map(|key| (key, self.producer(identity))).collect()
+    /// So each producer id has a key of its own.
+    pub fn transactional_producer_record(&self, id: &TransactionalId, identity: Identity) -> (Key, Value) {
+        let (flow, origin_cluster_id) =
+            (id.stored_name(identity.producer_id), self.source_cluster_id.clone());
+        (Key::Producer { flow, origin_cluster_id, transactional: true }, self.producer(identity))
     }
 
     fn producer(&self, Identity { producer_id, producer_epoch }: Identity) -> Value {

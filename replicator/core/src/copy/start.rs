@@ -47,7 +47,6 @@ pub struct Restored {
 enum Phase {
     New,
     ReadOutsideTransactions,
-    KeptProducerIds,
     EndedTransactions,
     ReadCommitted,
     PublishedProducerId,
@@ -78,12 +77,9 @@ impl StartUp {
         }
         let (phase, step) = match self.phase {
             Phase::New => (Phase::ReadOutsideTransactions, StartStep::Read(Isolation::OutsideTransactions)),
-            Phase::ReadOutsideTransactions if !self.unkept_producer_ids(state).is_empty() => {
-                (Phase::KeptProducerIds, StartStep::Write(self.unkept_producer_ids(state)))
-            }
-            Phase::ReadOutsideTransactions | Phase::KeptProducerIds => {
+            Phase::ReadOutsideTransactions => {
                 let mut ids = Vec::new();
-                for (id, _) in self.transactional_ids(state) {
+                for id in self.transactional_ids(state) {
                     ids.extend((!ids.contains(&id)).then_some(id));
                 }
                 (Phase::EndedTransactions, StartStep::EndTransactions(ids))
@@ -104,34 +100,17 @@ impl StartUp {
         Ok(step)
     }
 
-    /// The ids that this shard has ever used, with their records. The first shard also ends those of shards that the flow no longer has.
-    fn transactional_ids<'a>(
-        &'a self,
-        state: &'a State,
-    ) -> impl Iterator<Item = (TransactionalId, &'a Value)> {
-        let ids = state.iter().filter_map(|(key, value)| match key {
+    /// The ids that this shard has ever used. The first shard also ends those of shards that the flow no longer has.
+    fn transactional_ids(&self, state: &State) -> impl Iterator<Item = TransactionalId> {
+        let ids = state.iter().filter_map(|(key, _)| match key {
             Key::Producer { flow: name, origin_cluster_id, transactional: true }
                 if self.is_source(origin_cluster_id) =>
             {
-                Some((TransactionalId::from_stored_name(name)?, value))
+                TransactionalId::from_stored_name(name)
             }
             _ => None,
         });
-        ids.filter(|(id, _)| {
-            id.shard == self.shard || self.shard.is_first() && self.shard.excludes(&id.shard)
-        })
-    }
-
-    /// Earlier versions stored only a shard's newest producer id, under a key that the next one replaces.
-    fn unkept_producer_ids(&self, state: &State) -> Vec<(Key, Value)> {
-        let records = self.transactional_ids(state).filter_map(|(id, value)| {
-            let Value::Producer { producer_id, .. } = value else { return None };
-            let origin_cluster_id = self.producers.route().source_cluster_id.clone();
-            let key =
-                Key::Producer { flow: id.stored_name(*producer_id), origin_cluster_id, transactional: true };
-            state.get(&key).is_none().then(|| (key, value.clone()))
-        });
-        records.collect()
+        ids.filter(|id| id.shard == self.shard || self.shard.is_first() && self.shard.excludes(&id.shard))
     }
 
     /// The positions under this owner's generation. Whatever an earlier owner of a partition still writes is then older, even if that
@@ -212,7 +191,7 @@ mod tests {
             |partition| route.position_record(&TopicPartition::new("orders", partition), &position, &[], 1);
         let earlier = TransactionalId::first_of(&Shard::whole("east--west"));
         let mut records = vec![route.producer_record("east", identity(1)), of(0), of(1)];
-        records.extend(route.transactional_producer_records(&earlier, identity(2)));
+        records.push(route.transactional_producer_record(&earlier, identity(2)));
         let all: Vec<_> = Shard::shares("east--west", 2)
             .map(|shard| steps(&shard, Delivery::Once, records.clone()))
             .collect();
@@ -221,21 +200,19 @@ mod tests {
     }
 
     #[test]
-    fn the_producer_id_of_an_earlier_version_is_kept_before_any_transactional_id_is_initialized() {
+    fn each_transactional_id_is_initialized_once_however_many_producer_ids_it_had() {
         let (route, whole) = (route("east", "west"), Shard::whole("east--west"));
         let of = |spare, producer_id| {
-            route.transactional_producer_records(
+            route.transactional_producer_record(
                 &TransactionalId { shard: whole.clone(), spare },
                 identity(producer_id),
             )
         };
-        let records =
-            [vec![route.producer_record("east", identity(1))], of(0, 2).split_off(1), of(1, 3), of(1, 4)];
+        let records = vec![route.producer_record("east", identity(1)), of(0, 2), of(1, 3), of(1, 4)];
         assert_eq!(
-            steps(&whole, Delivery::Once, records.concat()),
+            steps(&whole, Delivery::Once, records),
             [
                 "OutsideTransactions",
-                "write 1",
                 "end strait-east--west-east",
                 "end strait-east--west-east-spare-1",
                 "Committed"

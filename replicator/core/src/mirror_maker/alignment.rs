@@ -123,9 +123,9 @@ mod tests {
         };
         let source = [1, 2, 3, 4, 5, 6, 7];
         assert_eq!(reduced(&source, &[4, 5, 90, 91]), [4, 5], "others wrote behind the copy");
-        assert_eq!(reduced(&source, &[90, 91]), []);
+        assert_eq!(reduced(&source, &[90, 91]), [0; 0]);
         assert_eq!(reduced(&source, &[3, 4, 5, 3, 4, 5, 6]), [3, 4, 5, 6], "copied twice after a kill");
-        assert_eq!(reduced(&source, &[5, 4]), [], "another order");
+        assert_eq!(reduced(&source, &[5, 4]), [0; 0], "another order");
     }
 
     #[test]

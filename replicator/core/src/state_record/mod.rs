@@ -78,6 +78,8 @@ pub enum StateRecordError {
     NotUtf8 { at: usize },
     #[error("Strait's state record has the unknown code {code} at byte {at}")]
     UnknownCode { at: usize, code: i8 },
+    #[error("Strait's state record is malformed: its JSON document does not have the expected form")]
+    DamagedDocument,
 }
 
 /// Versions that a newer Strait may write. They are counted from 0, so bytes that begin with another byte are not Strait's.
@@ -93,7 +95,8 @@ impl StateRecordError {
             | Self::TrailingBytes { .. }
             | Self::MalformedLength { .. }
             | Self::NotUtf8 { .. }
-            | Self::UnknownCode { .. } => false,
+            | Self::UnknownCode { .. }
+            | Self::DamagedDocument => false,
         }
     }
 }

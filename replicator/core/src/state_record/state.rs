@@ -3,7 +3,8 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Key, StoredPosition, Value};
+use super::earlier::Conversion;
+use super::{Key, StateRecordError, StoredPosition, Value};
 use crate::shares::Shard;
 
 /// The content of the state topic, as far as it was read.
@@ -19,6 +20,7 @@ pub struct State {
     /// The order in which the present claims on feeds were first read.
     feed_ranks: BTreeMap<Key, u64>,
     feeds_read: u64,
+    conversion: Conversion,
 }
 
 /// The instance that may write for a flow.
@@ -32,6 +34,28 @@ impl State {
     /// The state of an earlier reader, without the lease renewals that it counted.
     pub fn restored(entries: Vec<(Key, Value)>) -> Self {
         Self { entries: entries.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Adds a record of an earlier reader's state, from its bytes.
+    pub fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), StateRecordError> {
+        if let Some((key, Some(value))) = self.read(Key::decode(key)?, Some(value))? {
+            self.entries.insert(key, value);
+        }
+        Ok(())
+    }
+
+    /// Reads the value of the next record. Returns the record to [apply](Self::apply), unless it has taken effect in other records.
+    pub fn read(
+        &mut self,
+        key: Key,
+        value: Option<&[u8]>,
+    ) -> Result<Option<(Key, Option<Value>)>, StateRecordError> {
+        self.conversion.read(key, value, &mut self.entries)
+    }
+
+    /// Whether a reader has to [read](Self::read) this record even if it keeps no others of its kind.
+    pub fn must_read(key: &Key) -> bool {
+        Conversion::changes_positions(key)
     }
 
     /// Applies the next record. The first claim of a generation counts, positions of earlier generations do not, and of

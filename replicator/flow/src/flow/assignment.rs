@@ -50,8 +50,6 @@ pub struct Assignment {
     pub(crate) target_compacts_soon: bool,
     /// Records may vanish from the source's log one by one, so that they can't be counted again.
     pub(crate) source_is_compacted: bool,
-    /// Batches below this source offset are copied even if they came from the target, which has lost them.
-    pub(crate) refills_until: i64,
     pub(crate) already_copied: Option<AlreadyCopied>,
     /// How many shards have partitions of the flow, and so share its rate limits.
     pub(crate) shards_of_flow: u32,

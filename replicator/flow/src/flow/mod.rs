@@ -40,8 +40,6 @@ mod principals;
 mod provenance;
 // Running flows, for questions of REST.
 mod registry;
-// Refills that version 0.3.0 has stored.
-mod refill_notes;
 // What remains of deleted topics.
 mod leftovers;
 // The flow's records in the state topic, read at a start.
@@ -83,7 +81,6 @@ pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
 pub use planner::{Listings, config_entry, lacks_latest_ends, reopened_record};
 pub use provenance::WritersBeside;
-pub use refill_notes::RefillNote;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;
 pub use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};

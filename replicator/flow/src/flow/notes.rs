@@ -34,10 +34,6 @@ impl Notes {
         self.0.get(&key(flow, "operation")).is_some()
     }
 
-    pub(super) fn state(&self) -> &State {
-        &self.0
-    }
-
     /// Whether somebody deleted a flow by REST or by the command line.
     pub(super) fn is_deleted(&self, flow: &str) -> bool {
         let existence = self.0.get(&Key::Setting { flow: flow.to_owned(), name: "flow".to_owned() });
@@ -63,7 +59,7 @@ impl Notes {
 }
 
 /// The notes whose names begin with `prefix`, each with its flow.
-pub(super) fn parse_all<'a, T: DeserializeOwned>(
+fn parse_all<'a, T: DeserializeOwned>(
     state: &'a State,
     only_flow: Option<&str>,
     prefix: &str,

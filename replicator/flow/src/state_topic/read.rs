@@ -9,7 +9,7 @@ use strait_failover::gateways;
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::shares::Shard;
 pub use strait_replicator_core::state_record::Isolation;
-use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
+use strait_replicator_core::state_record::{Key, State, StateRecordError};
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -415,7 +415,7 @@ fn apply(
         }
         let offset = record.offset;
         let wrong = |source| StateError::Record { topic, offset, source };
-        let key = match record.key.map(Key::decode) {
+        let key = match record.key.as_ref().map(Key::decode) {
             Some(Ok(key)) => key,
             Some(Err(error)) if error.is_of_newer_strait() => return Err(wrong(error)),
             Some(Err(_)) | None => {
@@ -423,18 +423,20 @@ fn apply(
                 continue;
             }
         };
-        if !view.kept.has(&key) {
+        if !view.kept.has(&key) && !State::must_read(&key) {
             continue;
         }
-        match record.value.map(Value::decode).transpose() {
-            Ok(value) => {
-                view.unreadable.remove(&key);
+        view.unreadable.remove(&key);
+        match view.state.read(key, record.value.as_deref()) {
+            Ok(None) => {}
+            Ok(Some((key, value))) => {
                 let value =
                     value.filter(|value| !view.kept.drops(&key, value) || view.state.get(&key).is_some());
                 view.state.apply(key, value);
             }
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),
             Err(error) => {
+                let Some(Ok(key)) = record.key.map(Key::decode) else { continue };
                 let partition = STATE_PARTITION;
                 error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "failed to decode a record of the state \
                     topic, so Strait keeps using the previous record with the same key");

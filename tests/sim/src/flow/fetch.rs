@@ -89,7 +89,6 @@ impl Copy {
                 old_before_ms,
                 source_end: copied.source.end,
                 largest_batch: None,
-                refills_until: 0,
             };
             match intake.take_in(data, offset, &mut copied.rewriter, &mut copied.replicator) {
                 Ok(()) => Ok(()),

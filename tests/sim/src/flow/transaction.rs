@@ -32,7 +32,7 @@ impl FlowContext {
             self.coordinate(move |cluster| cluster.init_producer(&id), || ()).await?.map_err(|_| Lost)?;
         let identity = Identity { producer_id, producer_epoch };
         let id = TransactionalId::first_of(&self.shard());
-        self.state.write(&self.route.transactional_producer_records(&id, identity)).await?;
+        self.state.write(&[self.route.transactional_producer_record(&id, identity)]).await?;
         Ok(identity)
     }
 

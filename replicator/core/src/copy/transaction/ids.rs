@@ -35,14 +35,14 @@ impl TransactionalId {
     }
 
     /// The name under which the state topic keeps one producer id of this transactional id.
-    pub(in crate::copy) fn stored_name(&self, producer_id: i64) -> String {
+    pub(crate) fn stored_name(&self, producer_id: i64) -> String {
         format!("{}{SEPARATOR}{}{SEPARATOR}{producer_id}", self.shard, self.spare)
     }
 
-    /// Reads a [`Self::stored_name`], or the name of a shard alone.
+    /// Reads a [`Self::stored_name`].
     pub(in crate::copy) fn from_stored_name(name: &str) -> Option<Self> {
         let mut parts = name.split(SEPARATOR);
-        Some(Self { shard: parts.next()?.parse().ok()?, spare: parts.next().unwrap_or("0").parse().ok()? })
+        Some(Self { shard: parts.next()?.parse().ok()?, spare: parts.next()?.parse().ok()? })
     }
 }
 
@@ -86,12 +86,10 @@ mod tests {
             for spare in 0..MOST_IDS {
                 let id = TransactionalId { shard: shard.clone(), spare };
                 assert!(id.name(&route("east", "west")).starts_with("strait-east--west-"));
-                let records = route("east", "west").transactional_producer_records(&id, identity(17));
-                assert!(records.iter().all(|(key, _)| key.is_of(&shard)));
+                let (key, _) = route("east", "west").transactional_producer_record(&id, identity(17));
+                assert!(key.is_of(&shard));
                 assert_eq!(TransactionalId::from_stored_name(&id.stored_name(17)), Some(id));
             }
-            let first = TransactionalId::first_of(&shard);
-            assert_eq!(TransactionalId::from_stored_name(&shard.to_string()), Some(first));
         }
     }
 

@@ -90,7 +90,7 @@ fn sessions_with_little_traffic_repeat_each_other_in_turn() {
         assert_eq!(link.watched[&session].len(), PARTITIONS);
         link.now_ms += ROUND_TRIP_MS / 4;
     }
-    assert_eq!(link.send(), []);
+    assert_eq!(link.send(), [0; 0]);
 }
 
 #[test]

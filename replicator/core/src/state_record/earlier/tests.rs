@@ -6,7 +6,7 @@ use strait_wire::ids::Uuid;
 use crate::copy::{
     Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
 };
-use crate::state_record::{StoredPosition, Value};
+use crate::state_record::{Key, State, StateRecordError, StoredPosition, Value};
 
 /// A position of version 1 whose list has these entries after the sequence of the cluster `c1`.
 fn position_bytes(entries: &[(&str, i32)]) -> Vec<u8> {
@@ -115,4 +115,68 @@ fn a_position_of_version_0_has_no_map() {
 fn an_owner_of_version_0_has_the_same_fields() {
     let owner = Value::Owner { instance: "pod-0".to_owned(), generation: 9 };
     assert_eq!(Value::decode(b"\0\0\x03\x05pod-0\0\0\0\0\0\0\0\x09"), Ok(owner));
+}
+
+const POSITION_KEY: &[u8] = b"\0\0\x02\x04a--b\x02c1\x06orders\0\0\0\x01";
+const NOTE_KEY: &[u8] = b"\x01\0\x0c\x04a--b\x1ddocument/pair-refill/orders#0";
+
+fn note_bytes(json: &str) -> Vec<u8> {
+    [&[1, 0, 0x0c, json.len() as u8], json.as_bytes(), &[0; 10]].concat()
+}
+
+/// The state after these records of the log.
+fn read(records: &[(&[u8], Option<&[u8]>)]) -> Result<Vec<(Key, Value)>, StateRecordError> {
+    let mut state = State::default();
+    for (key, value) in records {
+        if let Some((key, value)) = state.read(Key::decode(key)?, *value)? {
+            state.apply(key, value);
+        }
+    }
+    Ok(state.iter().map(|(key, value)| (key.clone(), value.clone())).collect())
+}
+
+#[test]
+fn the_note_of_a_refill_becomes_a_part_of_the_positions_of_its_time() {
+    let (old, new) = (position_bytes(&[]), Value::Position(plain()).encode());
+    let (old, new) = ((POSITION_KEY, Some(&old[..])), (POSITION_KEY, Some(&new[..])));
+    let note = note_bytes(r#"{"topic":"orders","until":{"0":7,"1":300}}"#);
+    let other = note_bytes(r#"{"topic":"orders","until":{"0":7}}"#);
+    let (note, other, removed) =
+        ((NOTE_KEY, Some(&note[..])), (NOTE_KEY, Some(&other[..])), (NOTE_KEY, None));
+    let key = Key::decode(POSITION_KEY).expect("a key");
+    for (records, end) in [
+        (vec![note, old], 300),
+        (vec![old, note], 300),
+        (vec![other, old], 0),
+        (vec![note, removed, old], 0),
+        (vec![note, old, new], 0),
+    ] {
+        let expected = vec![(key.clone(), Value::Position(plain().refilling(0..end)))];
+        assert_eq!(read(&records), Ok(expected), "{records:?}");
+    }
+    assert!(State::must_read(&Key::decode(NOTE_KEY).expect("a key")));
+    assert_eq!(read(&[(NOTE_KEY, Some(&note_bytes("[]")))]), Err(StateRecordError::DamagedDocument));
+}
+
+#[test]
+fn a_note_in_the_cache_applies_to_the_positions_that_follow_in_the_log() {
+    let mut state = State::default();
+    state.restore(NOTE_KEY, &note_bytes(r#"{"topic":"orders","until":{"1":300}}"#)).expect("a note");
+    let key = Key::decode(POSITION_KEY).expect("a key");
+    let refilling = Value::Position(plain().refilling(0..300));
+    assert_eq!(state.read(key.clone(), Some(&position_bytes(&[]))), Ok(Some((key, Some(refilling)))));
+}
+
+#[test]
+fn a_producer_id_under_the_name_of_its_shard_gets_a_key_of_its_own() {
+    let value = b"\0\0\x01\0\0\0\0\0\0\x0f\xa1\0\x02\x02t1";
+    for (key, name) in [
+        (&b"\0\0\x05\x04a--b\x02c1"[..], "a--b~0~4001"),
+        (b"\0\0\x05\x09a--b#3/12\x02c1", "a--b#3/12~0~4001"),
+        (b"\0\0\x05\x0ba--b~1~4001\x02c1", "a--b~1~4001"),
+        (b"\0\0\x01\x04a--b\x02c1", "a--b"),
+    ] {
+        let records = read(&[(key, Some(value))]).expect("a producer id");
+        assert!(matches!(&records[..], [(Key::Producer { flow, .. }, _)] if flow == name), "{records:?}");
+    }
 }

@@ -24,7 +24,6 @@ use crate::configuration::Flow;
 use crate::flow::notes::has_operation_between;
 use crate::flow::ownership::liveness::OwnerLiveness;
 use crate::flow::provenance::FlowClusters;
-use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::MISSED_TOMBSTONES;
 
@@ -147,7 +146,6 @@ impl PeerOffsets {
         self.read_chunks(&mut known).await;
         let Known { view, chunks, .. } = &*known;
         let mut losses = self.losses(&view.state);
-        let refills = RefillNote::ends(&view.state, &self.shard.flow)?;
         let mut copied = Vec::new();
         for (key, value) in view.state.iter() {
             let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
@@ -166,10 +164,7 @@ impl PeerOffsets {
                 begin: map.translates_from(),
                 end: map.end(),
                 losses: losses.remove(&name).unwrap_or_default(),
-                refill: refills
-                    .get(&name)
-                    .filter(|end| **end > position.refill().end)
-                    .map_or(position.refill(), |end| 0..*end),
+                refill: position.refill(),
                 name,
             });
         }

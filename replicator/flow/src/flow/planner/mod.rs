@@ -72,7 +72,6 @@ use super::provenance::Provenance;
 use crate::clock::unix_ms;
 use crate::configuration::{self, Flow};
 use crate::flow::mm2::take_over::TakeOver;
-use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
 use admissions::Withheld;
@@ -210,7 +209,6 @@ pub(super) struct Planner {
     has_notes: bool,
     /// Whether an operation has ever moved the clients of this flow.
     has_operation: bool,
-    refills: BTreeMap<TopicPartition, i64>,
     latest: LatestEnds,
     copied_ahead: CopiedAhead,
     with_copies: TopicsWithCopies,
@@ -255,7 +253,6 @@ impl Planner {
             recorded_upstream: BTreeSet::new(),
             has_notes: false,
             has_operation: false,
-            refills: BTreeMap::new(),
             latest: LatestEnds::default(),
             copied_ahead: CopiedAhead::default(),
             with_copies: TopicsWithCopies::default(),
@@ -357,7 +354,6 @@ impl Planner {
         if !self.has_notes {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
-            self.refills = RefillNote::ends(notes.state(), &flow).map_err(StateError::from)?;
             self.latest = LatestEnds::of(&notes, &flow)?;
             self.copied_ahead =
                 CopiedAhead::of(&notes, &flow, |topic, partition| self.context.shard.has(topic, partition))?;
@@ -496,7 +492,6 @@ impl Planner {
                     target_may_delete: settings.may_delete_records(remote),
                     target_compacts_soon: settings.compacts_soon(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
-                    refills_until: self.refills.get(&name).copied().unwrap_or(0),
                     already_copied: self.copied_ahead.get(&name, [topic.id, remote_topic.id]),
                     shards_of_flow: shards.of_flow(),
                     shards_of_table,

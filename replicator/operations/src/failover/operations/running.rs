@@ -13,7 +13,6 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::RefillNote;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic};
 use strait_replicator_flow::status::Subject;
 use tokio::time::Instant;
@@ -427,16 +426,6 @@ impl Steps {
             let topic =
                 StateTopic::open(target.clone(), flow.replication_factor, None).await.map_err(failed)?;
             topic.write(vec![(Key::Owner { flow: shard.to_owned() }, released)]).await.map_err(failed)?;
-        }
-        let notes = RefillNote::keys(&state, &id)?;
-        if !notes.is_empty() {
-            let positions = RefillNote::as_positions(
-                &*known.read(&target, &flow.target, Isolation::Committed).await?,
-                &id,
-            )?;
-            let topic = StateTopic::open(target, flow.replication_factor, None).await.map_err(failed)?;
-            topic.write(positions).await.map_err(failed)?;
-            topic.remove(&notes).await.map_err(failed)?;
         }
         Ok(())
     }

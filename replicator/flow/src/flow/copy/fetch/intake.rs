@@ -72,7 +72,6 @@ impl CopyTask {
                 old_before_ms,
                 source_end: copied.source.end,
                 largest_batch: request_limit.map(|bytes| largest_batch(bytes, &target.topic)),
-                refills_until: copied.assignment.refills_until,
             };
             let (held_before, repeated_before) =
                 (copied.replicator.held_bytes(), copied.replicator.repeated());

@@ -95,7 +95,7 @@ impl Coordinator {
             .await
             .map_err(|_| TransactionError::NoCoordinator)??;
         let identity = Identity { producer_id, producer_epoch };
-        self.state.write(self.route.transactional_producer_records(&self.id, identity)).await?;
+        self.state.write(vec![self.route.transactional_producer_record(&self.id, identity)]).await?;
         Ok(identity)
     }
 
