@@ -12,7 +12,7 @@ use strait_wire::ids::Uuid;
 
 /// Where a copy ends in the topic.
 const PROGRESS: &[u8] = b"progress";
-/// When it was read up to there. Earlier versions accept no longer value under `PROGRESS`, so this has its own key.
+/// When it was read up to there.
 const READ_AT: &[u8] = b"read-at";
 /// Before the key of each record.
 const RECORD: u8 = b'/';
@@ -51,7 +51,7 @@ pub struct Progress {
     pub leader_epoch: i32,
     /// Records at the topic's beginning were gone before they could be copied.
     pub(crate) has_gap: bool,
-    /// When `next_offset` was the topic's end, in milliseconds since 1970. Earlier versions did not store it.
+    /// When `next_offset` was the topic's end, in milliseconds since 1970, if that is known.
     pub(crate) read_at_ms: Option<i64>,
 }
 
@@ -224,7 +224,7 @@ fn encoded(progress: Progress) -> IVec {
     IVec::from([&numbers[..], &[u8::from(has_gap)]].concat())
 }
 
-/// Copies of earlier versions have no gaps, and no byte that says so.
+/// A copy without the last byte has no gap.
 fn progress_of(tree: &Tree) -> Result<Option<Progress>, StoreError> {
     let Some(bytes) = tree.get(PROGRESS)? else { return Ok(None) };
     let has_gap = match bytes.get(12..) {

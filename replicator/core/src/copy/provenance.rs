@@ -260,7 +260,7 @@ fn returning<'a>(
         (circulated(route, source, earlier_origins), from_sibling_topics(route, source));
     let (claims, target) = (claims(source), route.target_cluster_id.as_str());
     move |published| {
-        // Earlier versions claimed no feeds, but their positions name their source too.
+        // A flow may have positions without a claim on a feed, and these name its source too.
         let (flow, source_cluster_id) = (published.flow.to_owned(), target.to_owned());
         let first = Key::Position { flow, source_cluster_id, topic: String::new(), partition: i32::MIN };
         let has_position = source.iter_from(first).next().is_some_and(|(key, _)| {

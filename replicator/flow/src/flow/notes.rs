@@ -1,6 +1,6 @@
 //! What planners keep in the target's state topic between runs, apart from positions and remote topics.
 //!
-//! A note has the form of a flow's document, because every released version of Strait leaves unknown documents alone.
+//! A note has the form of a flow's document.
 
 use serde::de::DeserializeOwned;
 use strait_failover::role::Role;

@@ -54,7 +54,7 @@ pub struct StateView {
     pub(super) next_offset: i64,
     /// Of the batch before `next_offset`; -1 when there is none.
     pub(super) leader_epoch: i32,
-    /// When it last reached the topic's end, or began at its start. `None` for the copy of an earlier version.
+    /// When it last reached the topic's end, or began at its start. `None` if it comes from a copy that does not say so.
     pub(super) read_at_ms: Option<i64>,
     /// It comes from a copy: the topic must be asked whether it still continues what was copied.
     pub(super) is_unproven: bool,

@@ -119,8 +119,8 @@ fn overwritten_from(position: &Position, tail: &TargetEnd) -> Option<i64> {
     (follows && first.base_offset < position.target_offset).then_some(first.base_offset)
 }
 
-/// Whether the remote partition begins with sequence 0 although the position has another one. Earlier versions
-/// stored the first source offset as the first sequence, which an empty partition of Kafka 4.5 refuses. The
+/// Whether the remote partition begins with sequence 0 although the position has another one. A position can
+/// have its first source offset as its first sequence, which an empty partition of Kafka 4.5 refuses. The
 /// corrected position may not have been stored before a crash, so the target's log decides. `None` means that it
 /// must be searched first.
 pub(super) fn began_at_first_sequence(position: &Position, tail: &TargetEnd) -> Option<bool> {

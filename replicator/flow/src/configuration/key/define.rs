@@ -13,8 +13,6 @@
 /// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
 /// with the names of the keys that were read. `settled by function;` names a function that adjusts the
 /// table whenever values have been read into it.
-///
-/// The struct is non-exhaustive, so a new key breaks no program, and the types of earlier versions need no change for it.
 macro_rules! keys {
     (
         $(#[doc = $about:literal])+

@@ -290,7 +290,7 @@ impl PeerOffsets {
         let is_copied = |(topic, remote_topic): &(String, &String)| {
             self.first_position(state, topic).is_some_and(|position| match position.remote_topic.as_deref() {
                 Some(named) => named == *remote_topic,
-                // Earlier releases stored no name, and led to an original of another name only on the way back from a move.
+                // A position that names no remote topic leads to an original of another name only on the way back from a move.
                 None => topic == *remote_topic || is_way_back,
             })
         };

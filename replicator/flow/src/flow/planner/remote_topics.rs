@@ -45,7 +45,7 @@ impl Planner {
 
     /// Whether the topic at the target is the original of which the source's topic is a copy.
     pub(super) fn is_original(&self, listing: &Listing, topic: &str, remote: &str) -> bool {
-        // Earlier versions recorded an original as a copy when they copied back into it. Of two flows that have both
+        // An original can be recorded as a copy by the flow that copies back into it. Of two flows that have both
         // recorded a topic, the one that was failed over has the original at its source.
         let is_forward = || self.context.remote_topics.contains_key(remote) && self.has_operation;
         listing.origins.is_copy_of(topic, &self.context.target_cluster_id, remote) && !is_forward()

@@ -41,13 +41,13 @@ fn a_copy_that_begins_above_offset_zero_begins_with_sequence_zero() {
 }
 
 #[test]
-fn a_position_of_an_earlier_version_follows_what_the_target_has() {
+fn a_position_with_another_first_sequence_follows_what_the_target_has() {
     for (log_end, written, sent) in [
         (0, vec![], (0, 20)),
-        // This version wrote them, and was killed before it stored a position.
+        // The flow began with sequence 0, and was killed before it stored a position.
         (5, vec![(0, 0, 5)], (5, 15)),
         (8, vec![(0, 0, 5)], (5, 15)),
-        // The earlier version wrote them.
+        // The flow began with the stored sequence.
         (5, vec![(0, 100, 5)], (105, 15)),
         (105, vec![(100, 100, 5)], (105, 15)),
         // Only others have written.
