@@ -90,7 +90,7 @@ const OFFERED: usize = 3;
 
 fn explain(wanted: &str) -> Result<(), Failure> {
     let by_name = || {
-        let mut found = keys::all().filter(|key| key.name() == wanted || key.former == Some(wanted));
+        let mut found = keys::all().filter(|key| key.is_named(wanted));
         found.next().filter(|_| found.next().is_none())
     };
     let table = format!("{wanted}.");

@@ -36,7 +36,7 @@ fn section(text: &mut String, header: &str, form: &str, table: &Value) {
     text.push_str(header);
     text.push('\n');
     for key in keys::of_table(form) {
-        let former = || key.former.and_then(|name| table.get(name));
+        let former = || key.former_name().and_then(|name| table.get(name));
         if let Some(found) = table.get(key.name()).or_else(former) {
             let _ = writeln!(text, "{} = {}", key.name(), value(found));
         }

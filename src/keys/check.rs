@@ -59,7 +59,7 @@ fn members(table: &Map<String, Value>, path: &str, form: &str, problems: &mut Ve
 }
 
 fn unknown(path: &str, name: &str, form: &str, known: &BTreeSet<&'static str>) -> Problem {
-    let former = of_table(form).filter_map(|key| key.former);
+    let former = of_table(form).filter_map(Key::former_name);
     let here = nearest(&name.to_lowercase(), known.iter().copied().chain(former));
     let current = here.map(|name| find(&below(form, name)).map_or(name, Key::name));
     Problem {

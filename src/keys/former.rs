@@ -1,9 +1,9 @@
-//! Former names of keys, which a file may have: they are replaced before anything else reads it.
+//! Gives the keys of a file their current names before anything else reads it, and remembers its own names for error messages.
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
-use strait_replicator::config::{Key, Problem};
+use serde_json::Value;
+use strait_replicator::config::Problem;
 
 use super::{below, of_table};
 
@@ -39,7 +39,12 @@ fn node(value: &mut Value, path: &str, form: &str, written: &mut Written, proble
         }
         Value::Object(table) => {
             for key in of_table(form) {
-                rename_key(table, path, key, written, problems);
+                match key.rename_in(table) {
+                    Ok(former) => {
+                        written.0.extend(former.map(|former| (below(path, key.name()), below(path, former))))
+                    }
+                    Err(problem) => problems.push(Problem { key: below(path, &problem.key), ..problem }),
+                }
             }
             for (name, value) in table {
                 let form = if form == "clusters" { "clusters.ALIAS".to_owned() } else { below(form, name) };
@@ -47,28 +52,6 @@ fn node(value: &mut Value, path: &str, form: &str, written: &mut Written, proble
             }
         }
         _ => {}
-    }
-}
-
-fn rename_key(
-    table: &mut Map<String, Value>,
-    path: &str,
-    key: &Key,
-    written: &mut Written,
-    problems: &mut Vec<Problem>,
-) {
-    let (name, Some(former)) = (key.name(), key.former) else { return };
-    let Some(value) = table.remove(former) else { return };
-    if table.contains_key(name) {
-        problems.push(Problem {
-            key: below(path, name),
-            value: "given twice".to_owned(),
-            allowed: format!("only one of `{name}` and `{former}`, its former name"),
-            nearest: None,
-        });
-    } else {
-        table.insert(name.to_owned(), value);
-        written.0.insert(below(path, name), below(path, former));
     }
 }
 

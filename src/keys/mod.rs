@@ -48,7 +48,7 @@ pub(crate) fn find(path: &str) -> Option<&'static Key> {
 
 /// The current name of a key below `path`, if `name` is a former one.
 pub(crate) fn current_name(path: &str, name: String) -> String {
-    let key = find(&below(path, &name)).filter(|key| key.former == Some(&name));
+    let key = find(&below(path, &name)).filter(|key| key.is_named(&name));
     key.map_or(name, |key| key.name().to_owned())
 }
 
@@ -82,8 +82,8 @@ pub(crate) fn general_form(path: &str) -> String {
 pub(crate) fn nearest_paths(word: &str, count: usize) -> Vec<&'static str> {
     let (path, name) = (general_form(word), word.rsplit('.').next().unwrap_or(word));
     let score = |key: &Key| {
-        let names =
-            [key.name(), key.former.unwrap_or_default()].map(|known| strsim::jaro_winkler(name, known));
+        let names = [key.name(), key.former_name().unwrap_or_default()]
+            .map(|known| strsim::jaro_winkler(name, known));
         names.into_iter().fold(strsim::jaro_winkler(&path, key.path), f64::max)
     };
     let mut scored: Vec<(f64, &str)> = all().map(|key| (score(key), key.path)).collect();

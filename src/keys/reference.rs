@@ -138,7 +138,7 @@ pub(super) fn reference() -> String {
     );
     text.push_str("| former name | name |\n|---|---|\n");
     for key in all() {
-        if let Some(former) = key.former {
+        if let Some(former) = key.former_name() {
             let _ = writeln!(text, "| `{former}` | `{}` |", key.name());
         }
     }

@@ -49,7 +49,7 @@ pub(crate) fn template() -> String {
             }
             section.iter().for_each(|key| add_key(&mut text, key, is_commented));
         }
-        let former: Vec<&Key> = of_table(path).filter(|key| key.former.is_some()).collect();
+        let former: Vec<&Key> = of_table(path).filter(|key| key.former_name().is_some()).collect();
         add_former(&mut text, &former);
     }
     text
@@ -73,7 +73,7 @@ fn add_former(text: &mut String, keys: &[&Key]) {
         text.push_str("\n# Former names of keys, which still work:\n");
     }
     for key in keys {
-        let line = format!("# {} = {}", key.former.unwrap_or_default(), value_of(key).0);
+        let line = format!("# {} = {}", key.former_name().unwrap_or_default(), value_of(key).0);
         let _ = writeln!(text, "{line:<50} # now {}", key.name());
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
-use strait_replicator::config::Flow;
+use strait_replicator::config::{Flow, Key};
 use strait_replicator::drift::{Override, OverrideKind};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
@@ -85,7 +85,7 @@ fn apply(flows: &mut ArrayOfTables, one: &Override) -> Option<()> {
         (None, _) => {}
         (Some(name), _) => {
             let table = flows.get_mut(index?)?;
-            if let Some(former) = Flow::KEYS.iter().find(|key| key.name() == name).and_then(|key| key.former)
+            if let Some(former) = Flow::KEYS.iter().find(|key| key.name() == name).and_then(Key::former_name)
             {
                 table.remove(former);
             }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strait_http::Problem;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::{Flow, Key, Kind, RateLimitHours, Secret};
+use strait_replicator_flow::configuration::{Flow, Kind, RateLimitHours, Secret};
 use strait_replicator_operations::control::{Change, Control, Edit};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
@@ -85,8 +85,7 @@ async fn change_flow(
 /// does not repeat the value, because a misspelled key may hold a secret too.
 fn check_settings(settings: &Map<String, Value>) -> Result<(), Problem> {
     for (name, value) in settings {
-        let is_named = |key: &&Key| key.name() == name || key.former == Some(name.as_str());
-        let Some(key) = Flow::KEYS.iter().find(is_named) else {
+        let Some(key) = Flow::KEYS.iter().find(|key| key.is_named(name)) else {
             let hint = if name == "dry_run" { "; for a dry run add `?dry_run=true` to the URL" } else { "" };
             return Err(not_allowed(name, &format!("a key of `[[flows]]`{hint}")));
         };

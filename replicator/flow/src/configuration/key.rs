@@ -3,6 +3,8 @@
 
 // The macros that define keys.
 mod define;
+// The names that keys had in earlier releases.
+mod former;
 // Types that a key can have.
 mod kind;
 // The values of a table while it is read.
@@ -24,8 +26,6 @@ pub(super) use table::TableReader;
 pub struct Key {
     /// As `flows[].topics` or `clusters.ALIAS.bootstrap`.
     pub path: &'static str,
-    /// A former name, which still works.
-    pub former: Option<&'static str>,
     /// Heading for keys of one task.
     pub section: &'static str,
     pub kind: Kind,
@@ -54,7 +54,6 @@ impl Key {
     ) -> Self {
         Self {
             path,
-            former: None,
             section,
             kind: T::KIND,
             default,
@@ -71,12 +70,6 @@ impl Key {
     /// The last part of the path.
     pub fn name(&self) -> &'static str {
         self.path.rsplit('.').next().unwrap_or(self.path)
-    }
-
-    /// The path with the former name.
-    pub fn former_path(&self) -> Option<String> {
-        let table = self.path.strip_suffix(self.name()).unwrap_or_default();
-        self.former.map(|name| format!("{table}{name}"))
     }
 
     /// Whether a file must have it.

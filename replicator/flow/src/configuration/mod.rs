@@ -77,11 +77,11 @@ keys! {
         "Process" {
             /// Directory in which Strait caches its positions, so that it starts faster. You can delete it at any time. The cache
             /// uses 30 MiB of memory.
-            data_dir as "cache_dir": PathBuf = PathBuf::new(), former: Some("data_dir"), allowed: "a folder, or empty",
+            data_dir as "cache_dir": PathBuf = PathBuf::new(), allowed: "a folder, or empty",
                 example: "\"/var/cache/strait\"";
             /// Name of this process, which must be unique among the processes that have the same flows. Only one of them runs
             /// each flow or shard.
-            instance as "instance_id": String = String::new(), former: Some("instance"),
+            instance as "instance_id": String = String::new(),
                 allowed: "text; empty: the HTTP address and the host's name", example: "\"a\"";
             /// Consumer group at the targets that several processes join to share the flows. Each process needs its own
             /// `instance_id`. Without this key, one process runs all flows, and others with the same flows are on standby.

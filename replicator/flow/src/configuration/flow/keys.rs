@@ -119,7 +119,7 @@ keys! {
             /// original. With `false`, Strait also copies a secured source to a target without an authorizer.
             sync_topic_acls: bool = true, example: "false", is_live: true;
             /// Interval at which ACLs are synced.
-            acl_interval_ms as "sync_topic_acls_interval_ms": u64 = 10_000, former: Some("acl_interval_ms"),
+            acl_interval_ms as "sync_topic_acls_interval_ms": u64 = 10_000,
                 range: INTERVAL, example: "600000", is_live: true;
             /// Copies client quotas of users and client ids. Quotas that Strait set are removed when the source no
             /// longer has them.
@@ -133,7 +133,7 @@ keys! {
                 example: "{ alice = \"${env:ALICE_PASSWORD}\" }", is_live: true;
             /// Interval at which client quotas and SCRAM users are synced.
             principal_interval_ms as "sync_quotas_and_users_interval_ms": u64 = 10_000,
-                former: Some("principal_interval_ms"), range: INTERVAL, example: "60000", is_live: true;
+                range: INTERVAL, example: "60000", is_live: true;
         }
 
         "Schemas" {
@@ -163,9 +163,9 @@ keys! {
                 kind: Kind::Patterns, example: "['test-.*']", is_live: true;
             /// Commits translated offsets at the target. An offset is never moved back, and never changed while the group
             /// has members at the target.
-            sync_groups as "sync_group_offsets": bool = true, former: Some("sync_groups"), example: "false", is_live: true;
+            sync_groups as "sync_group_offsets": bool = true, example: "false", is_live: true;
             /// Interval at which group offsets are translated and committed.
-            group_interval_ms as "sync_group_offsets_interval_ms": u64 = 5_000, former: Some("group_interval_ms"),
+            group_interval_ms as "sync_group_offsets_interval_ms": u64 = 5_000,
                 range: INTERVAL, example: "60000", is_live: true;
         }
 
@@ -187,14 +187,14 @@ keys! {
         "Initial offsets" {
             /// Where to start a partition that has no stored position. `latest` is the end that the partition had when the flow first
             /// ran with this setting, so topics and partitions that are created later are copied whole.
-            start as "initial_offset": Start = Start::Earliest, former: Some("start"), example: "\"latest\"", is_live: true;
+            start as "initial_offset": Start = Start::Earliest, example: "\"latest\"", is_live: true;
             /// Overrides `initial_offset` for the topics that match a pattern. A pattern must match the whole name, and the first
             /// match applies.
             topic_starts as "topic_initial_offsets": BTreeMap<String, Start> = BTreeMap::new(),
-                former: Some("topic_starts"), example: "{ 'audit.*' = \"latest\" }", is_live: true;
+                example: "{ 'audit.*' = \"latest\" }", is_live: true;
             /// Topic at the target in which MirrorMaker 2 stored its source offsets. Strait resumes at those offsets. Stop
             /// MirrorMaker 2 first.
-            take_over as "import_mm2_offsets_from": String = String::new(), former: Some("take_over"),
+            take_over as "import_mm2_offsets_from": String = String::new(),
                 allowed: TOPIC_OR_NONE, example: "\"mm2-offsets.east.internal\"";
             /// Consumer group at the source of a former replicator, such as MirrorMaker 1. A
             /// partition without a stored position waits until that group has no members, and resumes at the group's offset,
@@ -202,7 +202,7 @@ keys! {
             import_offsets_from_group: String = String::new(), allowed: "a group id; empty: none", example: "\"mirror-maker\"";
             /// Topic at the target to which Strait writes its positions in MirrorMaker 2's format. After you stop Strait,
             /// MirrorMaker 2 can resume at those offsets.
-            hand_over as "export_mm2_offsets_to": String = String::new(), former: Some("hand_over"),
+            hand_over as "export_mm2_offsets_to": String = String::new(),
                 allowed: TOPIC_OR_NONE, example: "\"mm2-offsets.east.internal\"";
             /// Connector whose offsets are imported or exported, if MirrorMaker 2 runs in a Connect cluster.
             mirror_maker_connector: String = String::new(),
@@ -269,7 +269,7 @@ keys! {
             /// Number of shards into which the flow's partitions are divided. 0 means 1, or with `worker_group` at least 12 and
             /// two for each worker. Without `worker_group`, a flow gets at most 128. Each shard gets an equal part of
             /// `rate_limit_bytes`. All workers must use the same number.
-            shares as "shards": u16 = 0, former: Some("shares"), range: 0..=MOST_SHARES as i64,
+            shares as "shards": u16 = 0, range: 0..=MOST_SHARES as i64,
                 allowed: "0 to 1000; 0: 12 with `worker_group`, 1 without", example: "24";
             /// Maximum bytes per second that the flow reads; 0 means no limit.
             rate_limit_bytes: u64 = 0, range: 0..=i64::MAX, allowed: "bytes a second; 0 sets no limit",

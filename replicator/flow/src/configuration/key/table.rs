@@ -14,20 +14,16 @@ impl TableReader {
         Self(table)
     }
 
-    /// Former names are replaced by current ones.
+    /// A table as a user has written it.
     pub(in crate::configuration) fn read<'de, D: Deserializer<'de>>(
         deserializer: D,
         keys: &[Key],
     ) -> Result<Self, D::Error> {
         let mut table = Map::deserialize(deserializer)?;
         for key in keys {
-            let Some(value) = key.former.and_then(|former| table.remove(former)) else { continue };
-            if table.insert(key.name().to_owned(), value).is_some() {
-                return Err(D::Error::custom(format!(
-                    "`{}` is given twice, by both of its names",
-                    key.name()
-                )));
-            }
+            key.rename_in(&mut table).map_err(|problem| {
+                D::Error::custom(format!("`{}`: expected {}", problem.key, problem.allowed))
+            })?;
         }
         Ok(Self(table))
     }

@@ -70,8 +70,7 @@ pub(super) fn records(
     let of_settings = |table: &Map<String, Value>| {
         let mut records = Records::default();
         for (name, value) in table {
-            // A former name stands for the key.
-            let key = Flow::KEYS.iter().find(|key| key.former == Some(name.as_str()));
+            let key = Flow::KEYS.iter().find(|key| key.is_named(name));
             let name = key.map_or(name.as_str(), |key| key.name()).to_owned();
             match value {
                 Value::Null if settings.contains_key(&name) => records.removed.push(name),
