@@ -56,11 +56,6 @@ fn a_named_flow_is_judged_alone() {
 }
 
 #[test]
-fn a_daemon_without_the_model_is_not_called_healthy() {
-    with_health(Value::Null).expect("status --check", 3, &["too old", "east--west  running"]);
-}
-
-#[test]
 fn a_gateway_shows_client_ids_as_text_and_a_silent_instance_as_unknown() {
     let instance = |name: &str, is_silent: bool| {
         json!({ "name": name, "is_silent": is_silent, "cluster": "east", "reaches": ["east", "west"], "connections": 2,

@@ -88,7 +88,7 @@ mod tests {
         let mut readiness: Readiness = parse(&json!({
             "flow": "a--b", "is_ready": true, "evaluated_at_ms": 0, "checks": [],
             "loss": { "records": 12, "bytes": null, "seconds": 0.42, "partitions": [] },
-            "replay": [group(Some(5)), group(None), group(Some(7))],
+            "replay": [group(Some(5)), group(None), group(Some(7))], "replay_records": 12,
         }))
         .expect("a readiness");
         let expected = "a failover now loses: 12 records, 0.4 s; groups would read again: 12 records, and an unknown number in 1 group; time until all records are copied: not known";
@@ -96,6 +96,7 @@ mod tests {
         (readiness.loss.records, readiness.loss.seconds) = (None, None);
         assert!(costs(&readiness).starts_with("a failover now loses: not known"));
         readiness.replay.clear();
+        readiness.replay_records = None;
         assert!(costs(&readiness).contains("groups would read again: not known;"));
         readiness.replay_records = Some(0);
         assert!(costs(&readiness).contains("groups would read again: 0 records;"));
