@@ -87,7 +87,7 @@ impl DaemonArguments {
         parse(&self.read(path)?)
     }
 
-    /// Reads the rows of a list that match a query. An older replicator may ignore the query.
+    /// Reads the rows of a list that match a query.
     pub(super) fn read_rows(&self, path: &[&str], query: Vec<(&str, &str)>) -> Result<Value, Failure> {
         let answer = self.server()?.ask(&Request { query, ..Request::get(path) }, http::KNOWN_WITHIN);
         answer.map(|answer| answer.body).map_err(|failure| self.failed_read(failure))

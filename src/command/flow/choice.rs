@@ -94,11 +94,7 @@ impl FlowChoice {
         if let Some(chosen) = self.chosen.get() {
             return Ok(chosen);
         }
-        let chosen = self.named().map_or_else(default, Ok).inspect_err(|failure| {
-            if failure.cause() == Some(Cause::NotFound) {
-                output::tell("Name the flow if the replicator is older than this command.");
-            }
-        })?;
+        let chosen = self.named().map_or_else(default, Ok)?;
         Ok(self.chosen.get_or_init(|| chosen))
     }
 }

@@ -327,7 +327,7 @@ fn tell_state(operation: &Operation) -> Result<(), Failure> {
 
 /// Says how an operation has ended, and fails unless it has passed.
 pub(super) fn tell_result(flow: &str, report: &Report) -> Result<(), Failure> {
-    let Some(result) = &report.result else { return Ok(()) };
+    let result = &report.result;
     if result == "passed" {
         output::tell("result: passed");
         return Ok(());

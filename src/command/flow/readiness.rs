@@ -59,10 +59,8 @@ fn costs(Readiness { loss, replay, replay_records, drain_seconds, .. }: &Readine
     ];
     let lost = Vec::from_iter(lost.into_iter().flatten());
     let lost = if lost.is_empty() { "not known".to_owned() } else { lost.join(", ") };
-    // An earlier version sends no total. A sum of 0 proves nothing, because a standby lists no groups.
-    let listed = replay.iter().filter_map(|group| group.records).sum();
     let unknown = replay.iter().filter(|group| group.records.is_none()).count();
-    let replayed = match (replay_records.or((listed > 0).then_some(listed)), unknown) {
+    let replayed = match (replay_records, unknown) {
         (None, _) => "not known".to_owned(),
         (Some(records), 0) => format!("{records} records"),
         (Some(records), 1) => format!("{records} records, and an unknown number in 1 group"),

@@ -225,7 +225,7 @@ fn result(output: Output, answer: &WithJson<Verification>) -> Result<(), Failure
         }
         output::tell(&unmatched.message());
     }
-    if answer.differences != 0 || answer.is_complete == Some(false) {
+    if answer.differences != 0 || !answer.is_complete {
         return Err(Failure::known(Cause::NotReady, summary));
     }
     if answer.state != "done" {
@@ -239,17 +239,13 @@ fn result(output: Output, answer: &WithJson<Verification>) -> Result<(), Failure
 fn summary(answer: &Verification) -> String {
     let Verification { id, records, differences, partitions, partitions_done, .. } = answer;
     let state = match answer.state.as_str() {
-        "done" if answer.is_complete == Some(false) => "incomplete",
+        "done" if !answer.is_complete => "incomplete",
         state => state,
     };
-    // A daemon of version 0.2.0 does not say whether it has compared a partition completely.
-    let (compared, how) = match answer.partitions_incomplete {
-        Some(incomplete) => (partitions_done.saturating_sub(incomplete), " completely"),
-        None => (*partitions_done, ""),
-    };
+    let compared = partitions_done.saturating_sub(answer.partitions_incomplete);
     let waiting = match answer.offsets_not_yet_copied {
-        None | Some(0) => String::new(),
-        Some(count) => format!("; the flow had not yet copied the newest {count} offsets"),
+        0 => String::new(),
+        count => format!("; the flow had not yet copied the newest {count} offsets"),
     };
     let lost = match answer.by_partition.iter().map(|partition| partition.known_losses).sum::<u64>() {
         0 => String::new(),
@@ -257,7 +253,7 @@ fn summary(answer: &Verification) -> String {
     };
     format!(
         "verification {id} is {state}: {records} records compared, {differences} differ; {compared} of {partitions} partitions were \
-         compared{how}{lost}{waiting}"
+         compared completely{lost}{waiting}"
     )
 }
 

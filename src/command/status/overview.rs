@@ -10,17 +10,15 @@ use crate::command::daemon::answers::configuration::Overrides;
 use crate::command::daemon::answers::flows::{Flow, Flows};
 use crate::command::daemon::{DaemonArguments, rows_of};
 use crate::command::kafka::{Columns, Output, preview, print, print_answer, printable};
-use crate::{Cause, Failure, output};
+use crate::{Failure, output};
 
 const SETS: Columns =
     Columns::few(&["flow", "topics", "verdict", "clients_at", "copies", "a_disaster_loses"]);
 /// A row names this many topics, and counts the rest.
 const NAMED_TOPICS: usize = 2;
-const TOO_OLD: &str = "This replicator is too old to report its health. Upgrade it, or ask it with its own version of `strait`.";
 
 pub(super) struct Overview {
-    /// `None` for a daemon before version 0.4.0.
-    health: Option<Health>,
+    health: Health,
     flows: Vec<Flow>,
     overrides: usize,
 }
@@ -36,14 +34,8 @@ impl Overview {
         };
         let Flows { mut flows } = daemon.read_as(&["v1", "flows"])?;
         flows.retain(|flow| is_shown(&flow.source, &flow.target));
-        let health = match daemon.health() {
-            Ok(mut health) => {
-                health.topic_sets.retain(|set| is_shown(&set.source, &set.target));
-                Some(health)
-            }
-            Err(failure) if failure.cause() == Some(Cause::NotFound) => None,
-            Err(failure) => return Err(failure),
-        };
+        let mut health = daemon.health()?;
+        health.topic_sets.retain(|set| is_shown(&set.source, &set.target));
         let Overrides { overrides } = daemon.read_as(&["v1", "config", "drift"])?;
         let overrides = overrides
             .iter()
@@ -58,7 +50,7 @@ impl Overview {
         format: Output,
         has_details: bool,
     ) -> Result<(), Failure> {
-        if format == Output::Table && !has_details && self.health.is_some() {
+        if format == Output::Table && !has_details {
             return Ok(output::print(&self.text())?);
         }
         let (version, mut status) = details::read(daemon, &self.flows)?;
@@ -81,10 +73,7 @@ impl Overview {
     }
 
     pub(super) fn attention(&self) -> Vec<String> {
-        match &self.health {
-            Some(health) => distinct(health.problems().into_iter().map(|problem| problem.message.clone())),
-            None => vec![TOO_OLD.to_owned()],
-        }
+        distinct(self.health.problems().into_iter().map(|problem| problem.message.clone()))
     }
 
     pub(super) fn has_unknown_verdict(&self) -> bool {
@@ -92,11 +81,11 @@ impl Overview {
     }
 
     fn sets(&self) -> impl Iterator<Item = &Protection> {
-        self.health.iter().flat_map(|health| &health.topic_sets)
+        self.health.topic_sets.iter()
     }
 
     fn next_step(&self) -> Option<&NextStep> {
-        let of_problem = self.health.as_ref()?.problems().first().map(|problem| &problem.step);
+        let of_problem = self.health.problems().first().map(|problem| &problem.step);
         of_problem.or_else(|| self.sets().find_map(|set| set.next_step.as_ref()))
     }
 

@@ -53,8 +53,8 @@ pub(crate) struct Plan {
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct Report {
-    /// A daemon of version 0.2.0 does not judge its reports.
-    pub(crate) result: Option<String>,
+    #[serde(default)]
+    pub(crate) result: String,
     pub(crate) operation: WithJson<Operation>,
     pub(crate) findings: Findings,
 }

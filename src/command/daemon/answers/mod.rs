@@ -1,8 +1,6 @@
 //! The fields of a daemon's answers that commands act on.
 //!
-//! A command must understand older and newer daemons. It therefore uses the daemon's own type only where that has no enum and
-//! no default. The types here take an enum as text, and a value that an older daemon lacks as an `Option`. A test compares them
-//! with `docs/openapi.json`.
+//! They take an enum as text, because commands mostly print it. A test compares them with `docs/openapi.json`.
 
 // Settings, and changes to them.
 pub(crate) mod configuration;
@@ -31,7 +29,7 @@ pub(crate) fn parse<T: DeserializeOwned>(answer: &Value) -> Result<T, Failure> {
     })
 }
 
-/// An answer together with its JSON, which is printed instead so that the fields of a newer daemon are kept.
+/// An answer together with its JSON, which is printed instead so that no field is left out.
 #[derive(Debug)]
 pub(crate) struct WithJson<T> {
     fields: T,

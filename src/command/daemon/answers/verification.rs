@@ -18,9 +18,12 @@ pub(crate) struct Verification {
     pub(crate) differences: u64,
     pub(crate) partitions: usize,
     pub(crate) partitions_done: usize,
-    pub(crate) partitions_incomplete: Option<usize>,
-    pub(crate) is_complete: Option<bool>,
-    pub(crate) offsets_not_yet_copied: Option<u64>,
+    #[serde(default)]
+    pub(crate) partitions_incomplete: usize,
+    #[serde(default)]
+    pub(crate) is_complete: bool,
+    #[serde(default)]
+    pub(crate) offsets_not_yet_copied: u64,
     #[serde(default)]
     pub(crate) unmatched_topics: Vec<String>,
     /// Only the details of one verification have these.
