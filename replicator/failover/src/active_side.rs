@@ -18,7 +18,7 @@ use crate::topic_set::TopicSet;
 pub struct ActiveRecord {
     /// It is at least the start time of the operation, so the later decision wins even if its daemon never saw the earlier one.
     pub generation: i64,
-    /// Counts the moves. Version 0.3.0 did not count its own.
+    /// Counts the moves; 0 if none was counted.
     #[serde(default)]
     pub term: u64,
     /// The operation that has begun the term.
@@ -46,10 +46,10 @@ pub struct ActiveRecord {
     /// Topics that have returned to the source while the others are still at the target.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub returned_topics: BTreeSet<String>,
-    /// The moves were to close the side that clients have left. Version 0.3.0 did not store this.
+    /// It is known that the moves were to close the side that clients have left.
     #[serde(default)]
     pub denies_writes: bool,
-    /// The start of the last move that has stopped the flow for the topics at its target. Version 0.3.0 paused the flow instead.
+    /// The start of the last move that has stopped the flow for the topics at its target, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) flow_stopped_at_ms: Option<i64>,
     /// When a failback has last stopped the opposite flow for all topics.

@@ -144,7 +144,7 @@ impl Role {
     }
 }
 
-/// Whether an operation has given this reason for a change. Up to version 0.3.0, operations stored roles as changes of the flows.
+/// Whether an operation has given this reason for a change.
 pub fn is_reason_of_operation(reason: &str) -> bool {
     let kinds = <OperationKind as strum::VariantArray>::VARIANTS;
     reason.split_once(": ").is_some_and(|(name, _)| kinds.iter().any(|kind| kind.as_str() == name))
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn moved_topics_replace_those_that_an_earlier_version_has_excluded() {
+    fn moved_topics_replace_those_that_a_change_has_excluded() {
         let role = Role { moved_topics: ["a".to_owned(), "b.c".to_owned()].into(), ..Role::default() };
         let mut patterns = vec!["tmp.*".to_owned(), "(?:(?:a))".to_owned()];
         role.exclude_moved(&mut patterns);

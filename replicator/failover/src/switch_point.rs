@@ -13,14 +13,14 @@ pub struct SwitchPoint {
     pub operation: String,
     /// It was a failover, so the source may have crashed.
     pub is_unplanned: bool,
-    /// No application wrote at the target before this time. Version 0.3.0 did not store it.
+    /// No application wrote at the target before this time, if that is known.
     #[serde(default)]
     pub at_ms: Option<i64>,
     /// By remote topic and partition.
     pub ends: BTreeMap<String, BTreeMap<i32, i64>>,
     /// The ends are known for every partition that had been copied, so all others were empty.
     pub is_complete: bool,
-    /// By remote topic. Version 0.3.0 stored none.
+    /// By remote topic, as far as they are known.
     #[serde(default)]
     pub topic_ids: BTreeMap<String, String>,
     /// The offsets have yet to jump. If the jump is given up, these ends still tell older records from newer ones.
@@ -106,7 +106,8 @@ mod tests {
     fn a_point_without_topic_ids_proves_no_recreation() {
         let stored =
             r#"{"operation":"1-failover","is_unplanned":true,"ends":{"orders":{"0":5}},"is_complete":true}"#;
-        let mut point: SwitchPoint = serde_json::from_str(stored).expect("as version 0.3.0 stored it");
+        let mut point: SwitchPoint =
+            serde_json::from_str(stored).expect("a point without time and topic ids");
         assert!(point.may_have_opened("orders", "a") && !point.may_have_opened("payments", "a"));
         point.topic_ids.insert("orders".to_owned(), "b".to_owned());
         assert!(point.may_have_opened("orders", "b") && !point.may_have_opened("orders", "a"));

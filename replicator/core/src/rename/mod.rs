@@ -41,7 +41,7 @@ pub enum ReplicationPolicy {
         source_alias: String,
         separator: String,
         internal_separator: String,
-        /// Other topics that have remote names of Default: MirrorMaker 2 and earlier releases gave them to each topic that
+        /// Other topics that have remote names of Default: MirrorMaker 2 gives them to each topic that
         /// ends with `heartbeats`.
         renamed: BTreeSet<String>,
     },

@@ -66,7 +66,7 @@ fn identity_keeps_names_but_for_heartbeats() {
     assert!(policy.is_cycle("orders", "a"));
 }
 
-/// What MirrorMaker 2 or an earlier release began under another name continues there.
+/// A copy that began under another name continues there.
 #[test]
 fn identity_keeps_names_that_were_given_before() {
     let (source_alias, separator) = ("a".to_owned(), ".".to_owned());

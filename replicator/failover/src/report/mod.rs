@@ -221,7 +221,7 @@ impl Report {
         Self { schema_version: SCHEMA_VERSION, strait_version, result, operation, findings }.judged()
     }
 
-    /// Works out `result`, which the reports of version 0.2.0 lack.
+    /// Works out `result`, which follows from the rest of the report.
     pub fn judged(self) -> Self {
         let result = match (self.failures().is_empty(), self.gaps().is_empty()) {
             (false, _) => Outcome::Failed,

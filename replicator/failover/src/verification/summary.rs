@@ -11,8 +11,6 @@ const MOST_TOPICS: usize = 200;
 
 /// The open findings of all verifications of a flow. Readiness judges this summary and not the newest verification alone,
 /// so that a sample, another topic or an incomplete run cannot hide an earlier finding.
-///
-/// Earlier versions stored only the first four fields, and they can still read them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct VerificationSummary {

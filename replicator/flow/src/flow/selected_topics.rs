@@ -18,7 +18,7 @@ pub fn selected_topics<'a>(
     })
 }
 
-/// With `rename = "identity"`: topics that MirrorMaker 2 or an earlier release copied under another name. They continue there.
+/// With `rename = "identity"`: topics whose copies began under another name, as with MirrorMaker 2. They continue there.
 pub(super) fn renamed_before(flow: &Flow, source: &Metadata, target: &Metadata) -> BTreeSet<String> {
     if flow.rename != Rename::Identity {
         return BTreeSet::new();

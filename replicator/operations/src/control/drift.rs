@@ -173,7 +173,7 @@ fn of_flow(
         Override {
             key: Some(name.clone()),
             file_value: of_file.map(|flow| value_of(flow, name)).unwrap_or_default(),
-            // The stored text could be a password that an earlier version accepted; the flow's value hides it.
+            // The stored text could be a password; the flow's value hides it.
             value: changed.map(|flow| value_of(&flow, name)).unwrap_or_default(),
             undo: match (one.kind, name.as_str(), setting.value.as_str()) {
                 (OverrideKind::Ignored, ..) => one.undo.clone(),

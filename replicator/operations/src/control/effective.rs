@@ -1,17 +1,14 @@
 //! Decides which stored changes are in force. Pure.
 //!
-//! Normally all of them are. If the file wins, only those remain that a failover by version 0.3.0 depends on, because ignoring them
+//! Normally all of them are. If the file wins, only those remain that a failover may depend on, because ignoring them
 //! could let both sides be written to: a pause, the exclusion of topics that have moved, and the reverse of a flow of the file.
 
 use std::collections::BTreeMap;
 
-use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_flow::configuration::Configuration;
 
-use super::Known;
-use super::desired::{
-    DOCUMENT, DesiredFlow, EXISTENCE, Existence, Settings, SettingsOfFlows, desired, existence, is_override,
-};
+use super::desired::{DOCUMENT, DesiredFlow, EXISTENCE, Settings, SettingsOfFlows, desired, is_override};
+use super::{Known, earlier};
 
 pub(super) const PAUSED: &str = "paused";
 
@@ -66,14 +63,13 @@ pub(super) fn without_documents(flows: &SettingsOfFlows) -> SettingsOfFlows {
 fn keep_for_failover(configuration: &Configuration, id: &str, settings: &mut Settings) {
     let is_in_file = configuration.flows.iter().any(|flow| flow.id() == id);
     let is_reverse = configuration.flows.iter().any(|flow| format!("{}--{}", flow.target, flow.source) == id);
-    if !is_in_file && is_reverse && matches!(existence(settings), Some(Existence::Created { .. })) {
+    if !is_in_file && is_reverse && earlier::may_define_way_back(settings) {
         return;
     }
     settings.retain(|name, setting| match name.as_str() {
         // A failover resumes a reverse flow that the file keeps paused.
         PAUSED => setting.value == "true" || is_reverse,
-        "topics_exclude" => serde_json::from_str::<Vec<String>>(&setting.value)
-            .is_ok_and(|patterns| patterns.iter().any(|pattern| is_moved_pattern(pattern))),
+        "topics_exclude" => earlier::excludes_moved(setting),
         // A derived flow can be deleted.
         EXISTENCE => is_reverse && !is_in_file,
         other => !is_override(other),

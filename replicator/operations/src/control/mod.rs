@@ -9,6 +9,8 @@ mod desired;
 mod documents;
 // Where the stored changes differ from the file.
 mod drift;
+// What the moves of earlier releases stored as changes of their flows.
+mod earlier;
 // Changes that a person makes.
 mod edit;
 // Which stored changes are in force.

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::desired::Settings;
 use super::plan::ChangedSetting;
 
-/// The record has the form of a document, because released versions leave unknown documents alone. They keep the flow paused.
+/// The record has the form of a document, because it overrides no key.
 pub(super) const PAUSE_END: &str = "document/pause-end#0";
 
 /// The time span of a pause that ends automatically, in milliseconds since 1970.

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Operation;
-use strait_failover::role::{Role, is_reason_of_operation};
+use strait_failover::role::Role;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::state_topic::DamagedDocument;
 
-use super::desired::{EXISTENCE, Roles, Settings, is_override};
+use super::desired::{EXISTENCE, Roles, Settings};
 use super::documents::Document;
-use super::{Control, ControlError, Known};
+use super::{Control, ControlError, Known, earlier};
 
 /// The newest operation of a flow.
 pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
@@ -19,8 +19,6 @@ pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
 pub(crate) const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 /// These belong to the pair of clusters, and have the ids of their flows.
 const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
-/// Marks a reverse flow that version 0.3.0 has derived and stored as a created flow.
-const STORED_AS_CREATED: &Document<bool> = &Document::new("derived");
 
 impl Known {
     /// The newest role of each flow, as far as the clusters were read. A damaged copy counts only if there is no other.
@@ -127,7 +125,7 @@ impl Control {
 
     /// Whether a flow exists only as the way back of another one.
     pub fn is_derived(&self, id: &str) -> bool {
-        self.role(id).derived.is_some() || self.has_document(id, STORED_AS_CREATED)
+        self.role(id).derived.is_some() || self.is_created_way_back(id)
     }
 
     /// Whether Strait has derived either flow of a pair.
@@ -170,17 +168,13 @@ impl Control {
         self.write_document_at(alias, &flow.pair_id(), &ROLE.with_id(flow.id()), role).await
     }
 
-    /// Lets the role define a derived flow that a user has deleted, or that version 0.3.0 has stored. The changes of users stay.
+    /// Lets the role define a derived flow that is stored as deleted or as created. The changes of users stay.
     pub(crate) async fn adopt_derived(&self, flow: &Flow) -> Result<(), ControlError> {
         let id = flow.id();
         let stored: Option<Settings> =
             self.known().changes.get(&flow.target).and_then(|flows| flows.get(&id)).cloned();
         let Some(stored) = stored.filter(|stored| stored.contains_key(EXISTENCE)) else { return Ok(()) };
-        let of_operations = stored
-            .into_iter()
-            .filter(|(name, setting)| is_override(name) && is_reason_of_operation(&setting.reason));
-        let removed =
-            of_operations.map(|(name, _)| name).chain([EXISTENCE.to_owned(), STORED_AS_CREATED.first_part()]);
+        let removed = earlier::records_of_way_back(&stored).chain([EXISTENCE.to_owned()]);
         self.write_parts((&flow.target, &id), Vec::new(), removed.collect()).await
     }
 }

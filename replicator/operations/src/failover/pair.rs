@@ -31,7 +31,7 @@ impl FailoverContext {
             elsewhere.max_by_key(|record| record.generation),
         )?;
         let mut record = self.control.newest_active_record(flow, stored);
-        // Version 0.2.0 stored only its operations.
+        // An operation counts even if its record was never stored, or is lost.
         for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
             let id = format!("{source}--{target}");
             let operation = match self.control.operation_at(target, &id).unwrap_or(Ok(None)) {

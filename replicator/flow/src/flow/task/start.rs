@@ -114,7 +114,7 @@ pub(super) async fn start(
     Ok(Running { shard, copy_task, planner, state, beside, live })
 }
 
-/// The flow with the topics that MirrorMaker 2 or an earlier release copied under another name.
+/// The flow with the topics whose copies began under another name, as with MirrorMaker 2.
 async fn with_former_names(flow: Flow, clusters: &FlowClusters) -> Result<Flow, StartError> {
     if flow.rename != Rename::Identity {
         return Ok(flow);

@@ -149,7 +149,7 @@ pub(super) async fn note_departure(
     steps.store(CHANGES, &StoredChanges { operation: steps.asked.id.clone(), ..found }).await
 }
 
-/// Clients come to the source of a way back only by a move. One of version 0.3.0 stored no list, and counted no term.
+/// Clients come to the source of a way back only by a move. Each move that has counted a term has stored a list.
 async fn has_lost_arrival(steps: &Steps, Leg { flow, source, .. }: &Leg) -> Result<bool, NotDone> {
     let control = &steps.context.control;
     Ok(control.is_derived(&flow.id())

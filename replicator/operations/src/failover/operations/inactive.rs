@@ -39,7 +39,7 @@ impl FailoverOperations {
         self.ask(flow, |absence| absence.has_left())
     }
 
-    /// Whether only its pause keeps a flow from copying to the active cluster, as after a move by version 0.3.0.
+    /// Whether only its pause keeps a flow from copying to the active cluster, because the flow has no role.
     pub fn relies_on_pause(&self, flow: &str) -> bool {
         self.context.control.role(flow).generation == 0
             && self.latest(flow).is_some_and(|operation| operation.is_open(Side::Target))

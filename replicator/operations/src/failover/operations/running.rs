@@ -376,21 +376,17 @@ impl Steps {
         self.change_role(flow, |role| role.is_held = false).await
     }
 
-    /// Makes a held flow leave out exactly these topics. Version 0.3.0 stored them as a change of `topics_exclude`.
+    /// Makes a held flow leave out exactly these topics.
     async fn exclude(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
         self.change_role(flow, |role| role.set_split(moved)).await?;
-        let Some(stored) = self.change_of(flow, "topics_exclude") else { return Ok(()) };
-        let mut patterns: Vec<String> = serde_json::from_str(&stored.value).unwrap_or_default();
-        if patterns.extract_if(.., |pattern| is_moved_pattern(pattern)).count() == 0 {
-            return Ok(());
-        }
+        let Some(patterns) = self.context.control.exclusions_besides_moved(&flow.id()) else { return Ok(()) };
         self.edit(&flow.id(), Edit::Change(Map::from_iter([("topics_exclude".to_owned(), json!(patterns))])))
             .await
     }
 
-    /// Takes a hold back. The pause of a user stays, but version 0.3.0 held a flow by pausing it.
+    /// Takes a hold back. The pause of a user stays.
     async fn restore(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
-        if self.change_of(flow, "paused").is_some_and(|pause| pause.reason == self.author().reason) {
+        if self.context.control.is_paused_as_hold(&flow.id(), &self.author().reason) {
             self.end_pause(flow).await?;
         }
         self.release(flow, moved).await

@@ -18,7 +18,7 @@ use crate::failover::pair::SWITCH_POINT;
 use crate::failover::way_back::with_moved_topics;
 
 impl Steps {
-    /// Version 0.2.0 stored none, so nothing is known about its moves.
+    /// If none is stored, nothing is known about the last move.
     pub(super) fn switch_point(&self) -> Result<SwitchPoint, NotDone> {
         let stored = match self.asked.kind {
             // Nothing keeps a failover from opening the target, and it stores a new point.
