@@ -30,7 +30,6 @@ impl Moment for u64 {
 
 /// The timeouts of one kind of lease. Terms that contradict each other do not compile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaseTerms {
     /// The time between two renewals.
     pub renewal_interval: Duration,

@@ -16,7 +16,6 @@ pub type Fingerprint = u64;
 
 /// Whether the records of a copy have the timestamps of their originals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Timestamps {
     #[default]
     Kept,
@@ -26,7 +25,6 @@ pub enum Timestamps {
 
 /// The parts in which a record and its copy agree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Likeness {
     /// Key, value and headers, as in Strait's own copies.
     Whole(Timestamps),

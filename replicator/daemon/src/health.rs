@@ -233,11 +233,11 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
         if is_own(&first.topic) {
             continue;
         }
-        let topic = topics.entry(first.topic.clone()).or_insert_with(|| {
-            let mut topic = TopicFacts::default();
-            (topic.remote_topic, topic.uncopied_records, topic.rpo_seconds) =
-                (first.remote_topic.clone(), Some(0), rpo.of_topic(&first.topic));
-            topic
+        let topic = topics.entry(first.topic.clone()).or_insert_with(|| TopicFacts {
+            remote_topic: first.remote_topic.clone(),
+            uncopied_records: Some(0),
+            rpo_seconds: rpo.of_topic(&first.topic),
+            ..TopicFacts::default()
         });
         partitions.iter().for_each(|one| add_partition(topic, one));
     }
@@ -305,10 +305,12 @@ fn recent_losses(flow: &Flow, status: &FlowStatus, now_ms: i64) -> BTreeMap<Stri
 fn running(flow: &Flow, operation: Operation) -> RunningOperation {
     let ends_at_its_target = operation.kind == OperationKind::Reverse
         || (operation.kind == OperationKind::Failback) == (operation.state == OperationState::Aborting);
-    let mut running = RunningOperation::default();
-    running.to =
-        if ends_at_its_target == (operation.flow == flow.id()) { &flow.target } else { &flow.source }.clone();
-    (running.kind, running.state) = (operation.kind.as_str().to_owned(), operation.state.as_str().to_owned());
-    (running.flow, running.waits_for) = (operation.flow, operation.waits_for);
-    running
+    let to = if ends_at_its_target == (operation.flow == flow.id()) { &flow.target } else { &flow.source };
+    RunningOperation {
+        kind: operation.kind.as_str().to_owned(),
+        state: operation.state.as_str().to_owned(),
+        to: to.clone(),
+        flow: operation.flow,
+        waits_for: operation.waits_for,
+    }
 }

@@ -14,7 +14,6 @@ pub(crate) const STOPPED: [&str; 7] =
 
 /// The copy of a set of topics at one cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct TopicCopy {
     pub cluster: String,
     /// The flow that writes it; null if there is none yet.
@@ -28,7 +27,6 @@ pub struct TopicCopy {
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[non_exhaustive]
 pub enum CopyState {
     /// Every partition is being copied, and is within `rpo_target_ms`.
     Current,
@@ -45,7 +43,6 @@ pub enum CopyState {
 /// The records that would be lost if the active cluster failed now.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = DisasterLoss)]
-#[non_exhaustive]
 pub struct Loss {
     /// The offsets that Strait has seen and not copied; null if that is not known.
     pub records: Option<i64>,

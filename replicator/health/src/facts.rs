@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use crate::operation::RunningOperation;
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Facts {
     pub now_ms: i64,
     /// The clusters that do not answer or refuse the login, with their errors.
@@ -18,7 +17,6 @@ pub struct Facts {
 }
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FlowFacts {
     pub id: String,
     pub source: String,
@@ -62,7 +60,6 @@ pub struct FlowFacts {
 pub const RECENT_LOSS_MS: i64 = 15 * 60 * 1_000;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TopicFacts {
     pub remote_topic: String,
     /// Up to the last known end of each partition. `None` if a position or an end is not known.
@@ -77,7 +74,6 @@ pub struct TopicFacts {
 
 /// Something that a check has found.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Finding {
     pub subject: String,
     pub found: String,
@@ -92,7 +88,6 @@ impl Finding {
 
 /// What the record of the flow's pair says.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Clients {
     /// Why nothing else here is known.
     pub unknown_because: Option<String>,

@@ -17,7 +17,6 @@ use crate::{flow_problems, moves};
 
 /// Whether the topics of a daemon's flows are protected.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Health {
     /// Milliseconds since 1970.
     pub evaluated_at_ms: i64,
@@ -27,7 +26,6 @@ pub struct Health {
 
 /// The topics of a flow whose clients work at the same cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Protection {
     /// The flow as it is configured, whichever way the records are copied now.
     pub flow: String,
@@ -59,7 +57,6 @@ pub struct Protection {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 #[schema(as = ProtectionVerdict)]
-#[non_exhaustive]
 pub enum Verdict {
     /// The copy is current, and clients could move to it.
     Protected,

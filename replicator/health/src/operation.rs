@@ -7,7 +7,6 @@ use crate::step::{NextStep, Section};
 
 /// A promote, failover, reverse or failback that has not ended.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RunningOperation {
     pub flow: String,
     /// `promote`, `failover`, `reverse` or `failback`.

@@ -13,7 +13,6 @@ use crate::step::NextStep;
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 #[schema(as = ProblemCode)]
-#[non_exhaustive]
 pub enum Code {
     AwaitingApproval,
     /// The subject is the cluster that clients have left.
@@ -48,7 +47,6 @@ pub enum Code {
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[non_exhaustive]
 pub enum Severity {
     Warning,
     Critical,
@@ -57,7 +55,6 @@ pub enum Severity {
 /// Something that needs attention.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = HealthProblem)]
-#[non_exhaustive]
 pub struct Problem {
     pub code: Code,
     pub severity: Severity,

@@ -6,7 +6,6 @@ use utoipa::ToSchema;
 
 /// What to do next.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct NextStep {
     /// One or more sentences.
     pub text: String,
@@ -24,7 +23,6 @@ pub struct NextStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = NextStepAction)]
-#[non_exhaustive]
 pub enum Action {
     /// A planned move. If clients already work at its destination, it only brings the other cluster up to date.
     Move,
@@ -43,7 +41,6 @@ pub enum Action {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 #[schema(as = StatusSection)]
-#[non_exhaustive]
 pub enum Section {
     Summary,
     Topics,

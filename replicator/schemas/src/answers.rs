@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 const MOST_ANSWERS: usize = 400_000;
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Answer<V> {
     pub value: V,
     pub asked_at_ms: i64,

@@ -9,7 +9,6 @@ use crate::Wanted;
 
 /// The leftovers of one registry. Its cluster stores them under the id of the pair.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SchemaLeftovers {
     /// When they were listed, in milliseconds since 1970.
     pub at_ms: i64,

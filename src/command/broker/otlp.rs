@@ -29,12 +29,14 @@ pub(super) struct OtlpArguments {
 
 impl OtlpArguments {
     pub(super) fn apply(&self, settings: Settings) -> Result<Settings, Failure> {
-        let mut metrics = Metrics::default();
-        metrics.otlp_endpoint = self.otlp_endpoint.clone().unwrap_or_default();
-        metrics.otlp_interval_ms = self.otlp_interval_ms;
-        metrics.otlp_headers_file = self.otlp_headers_file.clone();
-        metrics.otlp_ca_file = self.otlp_ca_file.clone();
-        metrics.otlp_resource_attributes = self.otlp_resource_attributes.clone();
+        let metrics = Metrics {
+            otlp_endpoint: self.otlp_endpoint.clone().unwrap_or_default(),
+            otlp_interval_ms: self.otlp_interval_ms,
+            otlp_headers_file: self.otlp_headers_file.clone(),
+            otlp_ca_file: self.otlp_ca_file.clone(),
+            otlp_resource_attributes: self.otlp_resource_attributes.clone(),
+            ..Metrics::default()
+        };
         match metrics.otlp_exporter() {
             Ok(Some(exporter)) => Ok(settings.with_otlp(exporter)),
             Ok(None) => Ok(settings),

@@ -69,7 +69,7 @@ fn set(pair: &Pair<'_>, set: &Protection) -> Markup {
         CopyState::Paused => ("paused", "copy paused"),
         CopyState::Stopped => ("stopped", "copy stopped"),
         CopyState::Missing => ("missing", "no copy"),
-        _ => ("unknown", "not measured"),
+        CopyState::Unknown => ("unknown", "not measured"),
     };
     let side = |cluster: &str| {
         let clients = clients_at(set, cluster);

@@ -12,7 +12,6 @@ use super::{
 
 /// What happens to Strait's access to a topic when that topic gets its first ACL.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum OwnAccess {
     /// Nothing: Strait is a super user, or it never had access without an ACL.
     Unaffected,
@@ -24,7 +23,6 @@ pub enum OwnAccess {
 
 /// The ACLs with which the [`OwnAccess`] at a cluster is tested. They are about a topic that does not exist.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct AccessTest {
     pub topic: String,
 }

@@ -23,7 +23,6 @@ impl TopicAcl {
 
 /// Why the target does not get an ACL as the source has it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Restriction {
     #[error(
         "the ACL's subnet {subnet} is copied to the target as a single address, because at least one of the two clusters does not support \

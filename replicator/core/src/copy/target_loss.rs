@@ -8,7 +8,6 @@ use crate::group::Translated;
 
 /// Why a partition asks what its target has lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Suspicion {
     Empty,
     /// The flow's own copies behind this offset are lost.
@@ -30,7 +29,6 @@ impl Suspicion {
 
 /// What both clusters have answered.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct TargetSurvey {
     pub source_log: Range<i64>,
     /// It was read last, because the target may have a record that has reached the source since the suspicion arose.

@@ -96,7 +96,6 @@ struct SourcePartition {
 
 /// What the target has of one source partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Coverage {
     /// The next source offset to copy.
     pub source_offset: i64,

@@ -61,7 +61,6 @@ pub struct OverlapRules {
 
 /// The end of a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OverlapEnd {
     /// The next source offset to copy.
     pub source_offset: i64,
@@ -73,7 +72,6 @@ pub struct OverlapEnd {
 
 /// The reason why the end of a copy can't be proved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Obstacle {
     NoCommonRecord,
     /// The target lacks this source record and has later ones.

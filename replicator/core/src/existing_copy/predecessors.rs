@@ -9,7 +9,6 @@ use crate::state_record::{Key, State, Value};
 /// flow from `east` to `north` is the predecessor of one from `west` to `north`. A flow that feeds the remote topic from an
 /// unrelated source is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Predecessors {
     pub flows: BTreeSet<String>,
     /// The producer ids with which these flows write to the target.

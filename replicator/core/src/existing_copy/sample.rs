@@ -12,7 +12,6 @@ const PARTIAL_MATCHES: usize = 8;
 
 /// The reason why one partition may be a copy of another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Resemblance {
     Equal,
     ExceptSchemaIds,

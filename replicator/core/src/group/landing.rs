@@ -47,7 +47,6 @@ pub enum Question {
 
 /// The answer to each [`Question`] that has been asked.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Evidence {
     pub unmapped_original: Option<Option<i64>>,
     pub is_unmapped_copy: Option<bool>,

@@ -27,7 +27,6 @@ pub enum GroupChoice {
 
 /// Why the progress of a group does not reach the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum NotSyncedReason {
     #[error(
         "it is a share group, and Strait does not sync the offsets of share groups; at the target, share.auto.offset.reset decides where \

@@ -8,7 +8,6 @@ use super::landing::{Evidence, Landing};
 
 /// What the source's state topic says about the records of a remote topic that were not written by this flow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TargetRecords {
     /// An operation has moved clients between the two clusters. It decides about records that the opposite flow has not copied.
     pub have_clients_moved: bool,
@@ -22,7 +21,6 @@ pub struct TargetRecords {
 
 /// What the maps of both flows say about a group's offset, in offsets of the target.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct MapAnswers {
     /// This flow's translation.
     own: Translated,

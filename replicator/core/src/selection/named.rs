@@ -7,7 +7,6 @@ use super::{FlowSelection, full_match};
 
 /// A pattern in `topics` that matches no topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct IdlePattern {
     pub pattern: String,
 }

@@ -4,7 +4,6 @@ use super::{Key, State, Value};
 
 /// What must be written so that settings are no older than a reader has known them.
 #[derive(Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Corrections {
     pub written: Vec<(Key, Value)>,
     pub removed: Vec<Key>,

@@ -6,7 +6,6 @@ use super::Flow;
 
 /// Some flows, each with the topics that it selects and the names that it gives them.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Routes<'a>(Vec<(&'a Flow, FlowSelection)>);
 
 impl<'a> Routes<'a> {

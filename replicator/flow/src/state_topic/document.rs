@@ -7,7 +7,6 @@ use serde::de::DeserializeOwned;
 #[error(
     "failed to parse the record `{name}` of {owner} in the state topic, which is damaged or was written by a later version of Strait: {reason}"
 )]
-#[non_exhaustive]
 pub struct DamagedDocument {
     pub owner: String,
     pub name: String,

@@ -11,7 +11,6 @@ use super::{FlowStatus, PartitionStatus, TopicNotCopied, TopicState};
 /// A copied topic for which the source answers `TOPIC_AUTHORIZATION_FAILED`. Kafka gives that answer whether or not the topic
 /// exists, so it is not known how many records the target lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HiddenTopic {
     pub topic: String,
     pub remote_topic: String,

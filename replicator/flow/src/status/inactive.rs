@@ -12,7 +12,6 @@ use crate::configuration::Flow;
 
 /// Clients work at the target of this flow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct Inactive {
     /// True after a promote or failover of this flow; false for the reverse flow of a pair whose clients are at home.
     pub is_failed_over: bool,

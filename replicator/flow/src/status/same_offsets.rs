@@ -6,7 +6,6 @@ use utoipa::ToSchema;
 
 /// How the offsets of a remote partition compare with those of its source.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct SameOffsetsStatus {
     /// Offsets that must still be filled before the next record can be written.
     pub padding_offsets: i64,
@@ -20,7 +19,6 @@ pub struct SameOffsetsStatus {
 
 /// Source offsets whose records have other offsets at the target.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct ShiftedRange {
     pub first_offset: i64,
     pub last_offset: i64,

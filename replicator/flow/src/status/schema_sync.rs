@@ -8,7 +8,6 @@ use utoipa::ToSchema;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, IntoStaticStr, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[non_exhaustive]
 pub enum SchemasState {
     /// The flow copies no schemas.
     Off,
@@ -31,7 +30,6 @@ impl SchemasState {
 
 /// What the last complete comparison of both registries found.
 #[derive(Clone, Debug, Default, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct SchemasStatus {
     pub state: SchemasState,
     /// Why the last attempt failed.

@@ -7,7 +7,6 @@ use super::DaemonStatus;
 
 /// A limit on the size of requests. Its value is at least `accepted` and less than `refused`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-#[non_exhaustive]
 pub struct TargetLimit {
     /// `topics_per_create_topics`, `topics_per_create_partitions` or `topics_per_alter_configs`.
     pub name: String,

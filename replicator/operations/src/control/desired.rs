@@ -272,9 +272,11 @@ mod tests {
         let cluster = || -> Cluster {
             serde_json::from_value(serde_json::json!({ "bootstrap": "a:1" })).expect("a cluster")
         };
-        let mut configuration = Configuration::default();
-        configuration.clusters = ["a", "b", "c"].map(|alias| (alias.to_owned(), cluster())).into();
-        configuration.flows = vec![Flow::new("a", "b")];
+        let mut configuration = Configuration {
+            clusters: ["a", "b", "c"].map(|alias| (alias.to_owned(), cluster())).into(),
+            flows: vec![Flow::new("a", "b")],
+            ..Configuration::default()
+        };
         configuration.flows[0].rate_limit_bytes = 5;
         configuration
     }

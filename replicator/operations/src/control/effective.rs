@@ -85,8 +85,8 @@ mod tests {
 
     #[test]
     fn the_file_wins_over_all_but_a_failover() {
-        let mut configuration = Configuration::default();
-        configuration.flows = vec![Flow::new("a", "b"), Flow::new("c", "d"), Flow::new("d", "c")];
+        let flows = vec![Flow::new("a", "b"), Flow::new("c", "d"), Flow::new("d", "c")];
+        let configuration = Configuration { flows, ..Configuration::default() };
         let created = r#"{"created":{"source":"x","target":"y"}}"#;
         for (id, stored, kept) in [
             ("a--b", vec![("topics", "[]"), ("paused", "false"), ("restart", "true")], vec!["restart"]),

@@ -173,9 +173,7 @@ fn with_topic_settings(
 }
 
 fn offsets_table(topics: TopicPatterns, offsets: Option<Offsets>) -> TopicSettings {
-    let mut table = TopicSettings::default();
-    (table.topics, table.offsets) = (topics, offsets);
-    table
+    TopicSettings { topics, offsets, ..TopicSettings::default() }
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, String> {

@@ -6,7 +6,6 @@
 /// What becomes of the batches that came from the target and are no longer there. Each variant has an offset that the source had
 /// reached before the remote partition was seen empty. Later batches from the target are dropped as usual.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum EmptiedTarget {
     /// They are copied from the first offset on, below which the target still has them. Clients have moved between the two clusters, so
     /// the target is a standby and must get everything.

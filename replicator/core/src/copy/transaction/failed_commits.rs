@@ -6,7 +6,6 @@ const BACKOFF_MS: [u64; 5] = [0, 0, 2_000, 8_000, 30_000];
 
 /// The commits that have failed since a shard's last successful one. This outlives the restarts of the shard.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct FailedCommits {
     in_a_row: usize,
     last_error: String,

@@ -26,7 +26,6 @@ struct Session {
 
 /// The session whose request is next, and the time from which it may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Turn {
     pub session: usize,
     pub due_ms: u64,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// One condition of `keep_if` or `drop_if`. A record meets it if everything that is set holds.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RecordCondition {
     /// The record has a header with this name.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -22,7 +21,6 @@ pub struct RecordCondition {
 /// One header of `add_headers`.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AddedHeader {
     pub name: String,
     /// A text, or one of `{source}`, `{topic}` and `{offset}`.
@@ -38,7 +36,6 @@ impl AddedHeader {
 /// The parts of a record whose schema ids are translated.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum TranslatedParts {
     Key,
     Value,

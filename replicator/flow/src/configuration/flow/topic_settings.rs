@@ -10,7 +10,6 @@ use crate::configuration::key::{Kind, Typed};
 /// One table of `topic_settings`.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TopicSettings {
     /// Which topics have them.
     pub topics: TopicPatterns,

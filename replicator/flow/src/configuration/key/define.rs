@@ -35,7 +35,6 @@ macro_rules! keys {
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Debug, PartialEq)]
-        #[non_exhaustive]
         pub struct $table {
             $($($(#[doc = $required_doc])+ pub $required: $required_type,)+)?
             $($($(#[doc = $doc])+ pub $field: $type,)+)*
@@ -148,7 +147,6 @@ macro_rules! choice {
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Copy, Debug, serde::Deserialize, serde::Serialize, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum $type {
             $($(#[doc = $doc])* #[serde(rename = $name)] $value,)+
         }

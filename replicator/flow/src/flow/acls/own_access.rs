@@ -22,7 +22,6 @@ const MOST_LOOKS: usize = 200;
 
 /// Why the test has no result.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum AccessTestError {
     #[error(transparent)]
     Client(#[from] ClientError),

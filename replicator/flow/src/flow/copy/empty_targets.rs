@@ -162,11 +162,12 @@ async fn answers(
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
     let answers = questions.iter().filter_map(|question| {
-        let mut survey = TargetSurvey::default();
-        survey.source_log = *source_starts.get(&question.source)?..*source_ends.get(&question.source)?;
-        survey.target_end = *target_ends.get(&question.target)?;
-        survey.is_standby = returned.is_target_standby;
-        survey.opposite_map = opposite_maps.get(&question.index).copied();
+        let survey = TargetSurvey {
+            source_log: *source_starts.get(&question.source)?..*source_ends.get(&question.source)?,
+            target_end: *target_ends.get(&question.target)?,
+            is_standby: returned.is_target_standby,
+            opposite_map: opposite_maps.get(&question.index).copied(),
+        };
         Some((question.index, Some(survey)))
     });
     Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())

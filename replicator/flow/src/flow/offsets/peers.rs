@@ -304,11 +304,12 @@ impl PeerOffsets {
         topics: impl Iterator<Item = &String>,
     ) -> BTreeMap<String, TargetRecords> {
         let Known { view: StateView { state, .. }, liveness, .. } = &*self.known.lock().await;
-        let mut records = TargetRecords::default();
-        records.have_clients_moved = has_operation_between(state, flow);
-        records.is_opposite_at_work =
-            living_owner(state, &self.shard, "", |shard, owner| liveness.is_abandoned(shard, owner))
-                .is_some();
+        let owner = living_owner(state, &self.shard, "", |shard, owner| liveness.is_abandoned(shard, owner));
+        let records = TargetRecords {
+            have_clients_moved: has_operation_between(state, flow),
+            is_opposite_at_work: owner.is_some(),
+            ..TargetRecords::default()
+        };
         let comes_around = |key: &Key| {
             matches!(key, Key::Feed { origin_cluster_id, source_cluster_id, .. }
                 if *origin_cluster_id == self.source_cluster_id && source_cluster_id != origin_cluster_id)

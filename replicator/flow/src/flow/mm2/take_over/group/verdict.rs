@@ -200,9 +200,12 @@ mod tests {
     use super::*;
 
     fn compared(from: i64, first_present: Option<i64>, first_missing: i64, source_offset: i64) -> Compared {
-        let mut coverage = Coverage::default();
-        (coverage.first_present, coverage.first_missing) = (first_present, Some(first_missing));
-        coverage.source_offset = source_offset;
+        let coverage = Coverage {
+            first_present,
+            first_missing: Some(first_missing),
+            source_offset,
+            ..Coverage::default()
+        };
         Compared { from, coverage, is_unrelated: false }
     }
 
