@@ -120,9 +120,9 @@ fn a_wrong_type_is_named() {
     for (text, expected) in [
         (
             "replication_factor = \"three\"",
-            "flows[0].replication_factor = \"three\": expected -1 (the target's",
+            "flows[0].replication_factor = \"three\": expected -1 (as the original",
         ),
-        ("replication_factor = 40000", "flows[0].replication_factor = 40000: expected -1 (the target's"),
+        ("replication_factor = 40000", "flows[0].replication_factor = 40000: expected -1 (as the original"),
         ("topics = \"orders\"", "flows[0].topics = \"orders\": expected regular expressions"),
         ("topics = [1]", "flows[0].topics = [1]: expected regular expressions"),
         ("sync_topic_configs = \"yes\"", "flows[0].sync_topic_configs = \"yes\": expected true, false"),
@@ -176,7 +176,7 @@ fn a_value_out_of_range_is_named() {
         ("[limits]\nrequests_in_flight = 6", "limits.requests_in_flight = 6: expected 1 to 5"),
         (
             "replication_factor = 0",
-            "flows[0].replication_factor = 0: expected -1 (the target's default), or 1 and more",
+            "flows[0].replication_factor = 0: expected -1 (as the original), or 1 and more",
         ),
         ("refresh_interval_ms = 1", "flows[0].refresh_interval_ms = 1: expected 100 to 3600000"),
         ("separator = \"/\"", "flows[0].separator = /: expected letters, digits"),
