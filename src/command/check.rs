@@ -58,9 +58,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             known.join(", ")
         )));
     }
-    let mut options = CheckOptions::default();
-    options.skips_failover = arguments.no_failover;
-    options.principals = arguments.principal.iter().cloned().collect();
+    let options = CheckOptions {
+        skips_failover: arguments.no_failover,
+        principals: arguments.principal.iter().cloned().collect(),
+    };
     check_and_print(&configuration, &options, arguments.output)
 }
 

@@ -69,8 +69,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     private_file::create(file, &text)?;
     // The file is written first, so that a failed check does not cost the answers.
     output::tell(&format!("wrote {}; checking it", file.display()));
-    let mut options = CheckOptions::default();
-    options.skips_failover = arguments.no_failover;
+    let options = CheckOptions { skips_failover: arguments.no_failover, ..CheckOptions::default() };
     let checked = load::configuration(file)
         .and_then(|configuration| check_and_print(&configuration, &options, Output::Table));
     output::tell(&match checked {

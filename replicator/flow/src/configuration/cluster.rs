@@ -44,7 +44,7 @@ keys! {
             client_id: String = "strait".to_owned(), allowed: "text", example: "\"strait-east\"";
             /// Strait's principal in the cluster's ACLs. The default is the SASL user name, so set it for certificates, OAuth and Kerberos.
             principal: Option<String> = None, allowed: "TYPE:NAME", example: "\"User:CN=strait\"";
-            /// Declares that the brokers have `allow.everyone.if.no.acl.found=true`, so that the copy of a topic without an ACL may stay
+            /// Declares that the brokers have `allow.everyone.if.no.acl.found=true`. The copy of a topic without an ACL may then stay
             /// open too. Strait finds that out itself, unless it is a super user or may not create ACLs.
             allow_everyone_if_no_acl_found: bool = false, example: "true";
             /// Timeout for the response to a request.

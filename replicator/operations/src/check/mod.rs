@@ -49,7 +49,6 @@ use services::Service;
 
 /// What to check besides the configuration's own features.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct CheckOptions {
     /// Leaves out the permissions that only a failover needs.
     pub skips_failover: bool,
