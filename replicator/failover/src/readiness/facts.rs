@@ -124,6 +124,8 @@ pub struct AccessFacts {
     pub missing_acls: Option<Known<Vec<MissingAcl>>>,
     /// The topics that have no ACL at the source, and whose copies a placeholder keeps closed.
     pub closed_copies: Vec<String>,
+    /// The selected topics that an ACL of the source gives a producer, and that Strait may not describe there.
+    pub hidden_topics: Vec<String>,
     /// The clusters that have an authorizer and do not let Strait change ACLs.
     pub cannot_alter_acls: Vec<String>,
 }

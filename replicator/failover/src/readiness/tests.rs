@@ -84,6 +84,7 @@ fn well() -> Facts {
         access: AccessFacts {
             still_open: Ok(None),
             closed_copies: Vec::new(),
+            hidden_topics: Vec::new(),
             missing_acls: Some(Ok(Vec::new())),
             cannot_alter_acls: Vec::new(),
         },

@@ -150,6 +150,13 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         ),
         Err(reason) => findings.unknown("whether ACLs can block writes to the source is", reason),
     }
+    if let Some(topic) = facts.access.hidden_topics.first() {
+        let (source, count) = (&facts.source.alias, counted(facts.access.hidden_topics.len(), "topic"));
+        findings.failure(
+            format!("a move would leave behind {count} that the flow selects and that Strait may not describe at {source}, such as {topic}"),
+            "grant Strait Describe and Read on them, or add them to topics_exclude",
+        );
+    }
     if let Some(topic) = facts.access.closed_copies.first() {
         let (source, count) = (&facts.source.alias, counted(facts.access.closed_copies.len(), "topic"));
         findings.warning(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_client::Cluster;
-use strait_failover::permissions::{Applications, Closing, ClusterAcls};
+use strait_failover::permissions::{Applications, Closing, ClusterAcls, writable_names};
 use strait_failover::readiness::facts::{AccessFacts, Known};
 use strait_replicator_core::acl_plan::{ByPattern, TopicAcl, TopicPattern};
 use strait_replicator_core::selection::TopicFilter;
@@ -58,6 +58,19 @@ impl AccessChecker {
             (Ok(Some(source)), Some(Ok(Some(target)))) => closed_copies(flow, topics, source, target),
             _ => Vec::new(),
         };
+        let unlisted = source
+            .clone()
+            .ok()
+            .and_then(|acls| unlisted_topics(flow, topics, acls.as_ref()?))
+            .unwrap_or_default();
+        let hidden_topics = match unlisted.is_empty() {
+            true => Vec::new(),
+            // Other checks fail if the source does not answer.
+            false => clusters
+                .ask(&flow.source, |cluster| hidden_among(cluster, &unlisted))
+                .await
+                .unwrap_or_default(),
+        };
         let missing_acls = target.map(|target| {
             let Some(target) = target? else { return Ok(Vec::new()) };
             let source = source?
@@ -79,9 +92,25 @@ impl AccessChecker {
             still_open,
             missing_acls,
             closed_copies,
+            hidden_topics,
             cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),
         }
     }
+}
+
+/// The selected topics that the source does not list, although an ACL names them for a producer.
+fn unlisted_topics(flow: &Flow, listed: &BTreeSet<&str>, source: &ClusterAcls) -> Option<Vec<String>> {
+    let selection = flow.selection(flow.policy().ok()?).ok()?;
+    let named = writable_names(&source.of_topics).into_iter();
+    Some(named.filter(|topic| !listed.contains(topic.as_str()) && selection.moves(topic)).collect())
+}
+
+/// Kafka leaves a topic that Strait may not describe out of its list, and refuses it only when it is asked for by name.
+async fn hidden_among(cluster: Cluster, topics: &[String]) -> Known<Vec<String>> {
+    let answer = cluster.refresh(Some(topics)).await.map_err(|error| error.to_string())?;
+    let is_refused =
+        |topic: &&String| answer.topics.get(*topic).is_some_and(|found| found.error.is_authorization());
+    Ok(topics.iter().filter(is_refused).cloned().collect())
 }
 
 fn closed_copies(

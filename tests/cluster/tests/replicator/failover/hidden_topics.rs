@@ -213,3 +213,15 @@ fn the_configs_of_canary_topics_may_stay_hidden() -> Result<()> {
     ensure!(!setup.strait.log().contains("failed to read the configs of some topics"), setup.strait.log());
     Ok(())
 }
+
+#[test]
+fn a_selected_topic_that_its_first_acl_hides_holds_up_a_move() -> Result<()> {
+    let mut setup = Setup::start()?;
+    setup.east.create_acls(&[allow("User:shop", TOPIC, "orders-new", WRITE)])?;
+    topic::create(&setup.east.kafka, "orders-new", PARTITIONS, &[])?;
+    let said = setup.wait_exit("status readiness --now", 3)?;
+    ensure!(said.contains("orders-new"), said);
+    setup.east.create_acls(&access_to("orders-new"))?;
+    setup.wait_exit("status readiness --now", 0)?;
+    setup.wait_not_copied(&[])
+}
