@@ -33,7 +33,7 @@ pub enum Listed {
     Acls(BTreeSet<TopicAcl>),
 }
 
-/// What is proven about topics without an ACL. No request reveals that, so the default assumes the worst of both clusters.
+/// What is proven about topics without an ACL. Apache Kafka does not reveal that, so the default assumes the worst of both clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DefaultAccess {
     pub is_source_open: bool,
@@ -118,11 +118,14 @@ impl AclRules {
                 plan.remove.remove(denial);
             }
         }
+        if sides.default.is_target_closed {
+            return;
+        }
         let is_public = |remote: &str, of: &CopyOf| {
             let was_closed = target.matching(remote).any(|acl| sides.made.contains_key(acl));
-            let may_open = sides.is_source_open && existing.contains(of.topic.as_str());
+            let may_open = sides.default.is_source_open && existing.contains(of.topic.as_str());
             !has_any(&source, &of.topic)
-                && (may_open || !was_closed && (sides.is_source_open || of.leads_back))
+                && (may_open || !was_closed && (sides.default.is_source_open || of.leads_back))
         };
         let created = by_topic(plan.create.keys());
         let needs_placeholder = |remote: &str| {

@@ -46,8 +46,7 @@ pub struct AclSides<'a> {
     pub subnets: SubnetSupport,
     /// The remote topics that must not be more open than their originals.
     pub copies: &'a Copies,
-    /// The source is known to let everybody use a topic that has no ACL.
-    pub is_source_open: bool,
+    pub default: DefaultAccess,
     /// Whether the target decides about one of its ACLs, because the clients of its topics work there.
     pub is_outdated: &'a dyn Fn(&TopicAcl, &AclOrigin) -> bool,
 }

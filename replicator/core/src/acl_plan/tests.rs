@@ -75,6 +75,7 @@ struct World {
     subnets: SubnetSupport,
     copies: Copies,
     is_source_open: bool,
+    is_target_closed: bool,
     /// The topic of the target to which clients have moved.
     has_clients_at: Option<&'static str>,
 }
@@ -94,7 +95,10 @@ impl World {
             made: &self.made,
             subnets: self.subnets,
             copies: &self.copies,
-            is_source_open: self.is_source_open,
+            default: DefaultAccess {
+                is_source_open: self.is_source_open,
+                is_target_closed: self.is_target_closed,
+            },
             is_outdated: &|acl, _| self.has_clients_at == Some(acl.topics.name.as_str()),
         })
     }
@@ -486,6 +490,11 @@ fn a_failover_grants_all_operations_unless_an_unenforced_deny_limits_one() {
 
 fn copy_of(topic: &str) -> CopyOf {
     CopyOf { topic: topic.to_owned(), leads_back: false }
+}
+
+#[test]
+fn a_target_that_is_closed_by_default_needs_no_placeholder() {
+    assert!(World { is_target_closed: true, ..guarding(&[]) }.plan(&rules(identity())).is_settled());
 }
 
 #[test]

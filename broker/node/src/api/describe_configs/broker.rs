@@ -7,6 +7,15 @@ use strait_wire::message::describe_configs::{DescribeConfigsResourceResult, Desc
 
 use crate::settings::{Key, broker_keys, key_of_listener, reach};
 
+pub(super) const DEFAULT_ACCESS: &str = "allow.everyone.if.no.acl.found";
+
+/// Kafka hides this value only because it belongs to a plug-in. A replicator needs it in order to keep copies closed, so a client that
+/// asks for nothing else gets it.
+pub(super) fn default_access(configs: &BrokerConfigs) -> Vec<DescribeConfigsResourceResult> {
+    let key = broker_keys().filter(|key| key.name == DEFAULT_ACCESS);
+    key.map(|key| with_value(configs, key)).collect()
+}
+
 /// Only what was set for all brokers while they run.
 pub(super) fn of_all_brokers(configs: &BrokerConfigs) -> Vec<DescribeConfigsResourceResult> {
     let default = ConfigSource::DynamicDefaultBroker as i8;
@@ -48,9 +57,13 @@ fn others(configs: &BrokerConfigs) -> impl Iterator<Item = DescribeConfigsResour
     })
 }
 
-fn of_key(configs: &BrokerConfigs, key: &Key) -> DescribeConfigsResourceResult {
+fn with_value(configs: &BrokerConfigs, key: &Key) -> DescribeConfigsResourceResult {
     let synonyms = configs.synonyms(key.name, [(key.name, key.default)].into_iter());
-    let config = result(configs, (key.name, key.default, key.type_code()), synonyms);
+    result(configs, (key.name, key.default, key.type_code()), synonyms)
+}
+
+fn of_key(configs: &BrokerConfigs, key: &Key) -> DescribeConfigsResourceResult {
+    let config = with_value(configs, key);
     if key.is_hidden() {
         secret(config, 0)
     } else if key.is_secret() {

@@ -46,7 +46,7 @@ fn describe(
             Err((denied, Some(denial(denied).to_owned())))
         }
         TOPIC_RESOURCE => topic(context, &resource_name, documentation),
-        BROKER_RESOURCE => of_broker(context, &resource_name),
+        BROKER_RESOURCE => of_broker(context, &resource_name, keys.as_deref().unwrap_or_default()),
         BROKER_LOGGER_RESOURCE => of_loggers(context, &resource_name),
         GROUP_RESOURCE if resource_name.is_empty() => invalid("Group name must not be empty".to_owned()),
         GROUP_RESOURCE => Ok(group(context, &resource_name)),
@@ -95,7 +95,7 @@ fn topic(context: &RequestContext, name: &str, documentation: bool) -> Described
     Ok(topic.configs.describe(&context.node.settings.in_force(), None, true, documentation))
 }
 
-fn of_broker(context: &RequestContext, name: &str) -> Described {
+fn of_broker(context: &RequestContext, name: &str, keys: &[String]) -> Described {
     let configs = context.node.settings.in_force();
     if name.is_empty() {
         return Ok(broker::of_all_brokers(&configs));
@@ -105,7 +105,10 @@ fn of_broker(context: &RequestContext, name: &str) -> Described {
     };
     let expected = context.node.id;
     if id == expected {
-        return Ok(broker::all_of_broker(&configs));
+        return Ok(match keys {
+            [key] if key == broker::DEFAULT_ACCESS => broker::default_access(&configs),
+            _ => broker::all_of_broker(&configs),
+        });
     }
     invalid(format!("Unexpected broker id, expected {expected} or empty string, but received {name}"))
 }

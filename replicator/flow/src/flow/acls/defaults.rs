@@ -1,16 +1,30 @@
-//! Finds out whether a cluster lets everybody use a topic that has no ACL. Brokers hide the value of `allow.everyone.if.no.acl.found`,
-//! so Strait can only observe its own access, and as a super user it learns nothing.
+//! Finds out whether a cluster lets everybody use a topic that has no ACL. Apache Kafka hides the value of
+//! `allow.everyone.if.no.acl.found`, so there Strait can only observe its own access, and as a super user it learns nothing.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
 use strait_replicator_core::acl_plan::{AccessTest, Copies, Listed, OwnAccess, TopicAcl, TopicPattern};
 use strait_replicator_core::shares::Shard;
 use tokio::sync::Mutex;
+use tokio::time::timeout;
 
 use super::own_access::{AccessTestError, may_describe, test_own_access};
 use crate::configuration;
+
+const CONFIG: &str = "allow.everyone.if.no.acl.found";
+/// Without an answer, Strait assumes the worst.
+const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+
+/// Whether the cluster says that it is open by default, if it shows that config at all, as `strait broker` does.
+pub(super) async fn shown_default(cluster: &Cluster) -> Option<bool> {
+    let broker = *cluster.metadata().await.brokers.keys().next()?;
+    let configs =
+        timeout(ANSWER_LIMIT, cluster.describe_broker_configs(broker, &[CONFIG])).await.ok()?.ok()?;
+    configs.get(CONFIG)?.trim().to_lowercase().parse().ok()
+}
 
 /// Whether a cluster is proven to refuse those whom no ACL names. It changes nothing there.
 pub(in crate::flow) async fn is_closed_by_default(
@@ -25,6 +39,17 @@ pub(in crate::flow) async fn is_closed_by_default(
         Listed::Hidden => &assumed,
         Listed::Acls(acls) => acls,
     };
+    if let Some(is_open) = shown_default(cluster).await {
+        return Ok(!is_open);
+    }
+    refuses_unknown_topic(cluster, flow, acls).await
+}
+
+async fn refuses_unknown_topic(
+    cluster: &Cluster,
+    flow: &str,
+    acls: &BTreeSet<TopicAcl>,
+) -> Result<bool, ClientError> {
     let Some(test) = AccessTest::of(&format!("{flow}.default"), acls) else { return Ok(false) };
     Ok(!may_describe(&cluster.any_broker().await?, &test.topic).await?)
 }
@@ -54,7 +79,10 @@ impl SourceDefault {
         }
         let mut has_lost_access = self.has_lost_access.lock().await;
         if let Some(was_open) = *has_lost_access {
-            return Ok(was_open && !is_closed_by_default(source, &shard.flow, listed).await?);
+            return Ok(was_open && !refuses_unknown_topic(source, &shard.flow, acls).await?);
+        }
+        if let Some(is_open) = shown_default(source).await {
+            return Ok(is_open);
         }
         let tester = format!("{}.{}", shard.flow, shard.share.map_or(0, |share| share.index));
         let is_open = match test_own_access(source, login, &tester, acls).await {

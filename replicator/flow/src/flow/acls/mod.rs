@@ -19,7 +19,7 @@ use std::time::Duration;
 use strait_client::{BrokerError, Cluster};
 use strait_failover::way_back::has_moved;
 use strait_replicator_core::acl_plan::{
-    AclOrigin, AclPlan, AclRules, AclSides, Copies, Listed, OwnAccess, PatternType, TopicAcl,
+    AclOrigin, AclPlan, AclRules, AclSides, Copies, DefaultAccess, Listed, OwnAccess, PatternType, TopicAcl,
 };
 use strait_replicator_core::copy::Side;
 use strait_replicator_core::shares::Shard;
@@ -89,6 +89,8 @@ pub(super) struct AclTask {
     source_view: StateView,
     /// With the time of the test.
     own_access: Option<(Instant, OwnAccess)>,
+    /// Whether the target says that it is closed by default, with the time of that answer.
+    is_target_closed: Option<(Instant, bool)>,
     created: u64,
     removed: u64,
     /// What was logged last.
@@ -99,7 +101,16 @@ impl AclTask {
     pub(super) fn new(context: AclContext) -> Self {
         let (source_state, source_view) =
             (StateTopic::of(context.source.clone()), StateView::without_positions());
-        Self { context, source_state, source_view, own_access: None, created: 0, removed: 0, said: None }
+        Self {
+            context,
+            source_state,
+            source_view,
+            own_access: None,
+            is_target_closed: None,
+            created: 0,
+            removed: 0,
+            said: None,
+        }
     }
 
     /// Compares the rules of both sides and brings the target's in line, forever.
@@ -141,6 +152,7 @@ impl AclTask {
     /// One pass; gives what was planned, and what of it the target refused.
     async fn pass(&mut self) -> Result<(AclPlan, Refused), SyncError> {
         self.must_own()?;
+        let is_target_closed = self.is_target_closed().await;
         let listed_copies = self.context.copies.borrow_and_update().clone();
         let (context, copies) = (&self.context, listed_copies.clone().unwrap_or_default());
         let (source, target, metadata) = tokio::join!(
@@ -170,7 +182,7 @@ impl AclTask {
                 made,
                 subnets,
                 copies: &copies,
-                is_source_open,
+                default: DefaultAccess { is_source_open, is_target_closed },
                 is_outdated: &|acl, origin| {
                     active.decides_about(acl, origin.cluster_id == rules.source_cluster_id)
                 },
@@ -222,6 +234,16 @@ impl AclTask {
             !selection.is_housekeeping(topic) && plan.remove.iter().any(|acl| acl.topics.matches(topic))
         };
         if remote.topics.keys().any(is_guarded) { Err(SyncError::SourceEmptied) } else { Ok(()) }
+    }
+
+    async fn is_target_closed(&mut self) -> bool {
+        if let Some((_, is_closed)) = self.is_target_closed.filter(|(at, _)| at.elapsed() < ACCESS_KNOWN_FOR)
+        {
+            return is_closed;
+        }
+        let is_closed = defaults::shown_default(&self.context.target).await == Some(false);
+        self.is_target_closed = Some((Instant::now(), is_closed));
+        is_closed
     }
 
     async fn own_access(&mut self, acls: &BTreeSet<TopicAcl>) -> Result<OwnAccess, AccessTestError> {
