@@ -15,7 +15,7 @@ use strait_cluster_tests::wait::{Attempt, HANG};
 use strait_cluster_tests::{admin, topic};
 
 use facts::{EVENT_HUBS_PREMIUM, EVENT_HUBS_STANDARD, MSK_SERVERLESS};
-use scenario::{MONTH_MS, Scenario, Site};
+use scenario::{MONTH_MS, Scenario, Site, accept_shorter};
 
 const NO_ACL_SYNC: &str = "warning .. no ACLs are copied .. `sync_topic_acls = false`";
 const STOP_PRODUCERS: &str = "warning .. does not offer DescribeAcls .. Stop the producers";
@@ -39,7 +39,9 @@ fn msk_as_source_and_target() -> Result<()> {
 fn msk_serverless_as_source() -> Result<()> {
     let scenario = Scenario::enter(Site::imitating(&MSK_SERVERLESS)?, Site::plain()?)?;
     scenario.check("", &[NO_ACL_SYNC, STOP_PRODUCERS, RESTART_PRODUCERS])?;
-    scenario.move_out_and_back(&mut scenario.copy("")?, "")
+    let mut strait = scenario.copy("")?;
+    accept_shorter(&strait, "retention.bytes")?;
+    scenario.move_out_and_back(&mut strait, "")
 }
 
 #[test]
@@ -128,7 +130,9 @@ fn event_hubs_as_target() -> Result<()> {
     admin::delete(east, "odd-")?;
     let advised = "compression = 'none'\ndelivery = 'at_least_once'\nsync_topic_acls = false\nsync_topic_configs = false";
     scenario.check(advised, &lasting)?;
-    scenario.move_out_and_back(&mut scenario.copy(advised)?, "")
+    let mut strait = scenario.copy(advised)?;
+    accept_shorter(&strait, "retention.ms")?;
+    scenario.move_out_and_back(&mut strait, "")
 }
 
 #[test]
@@ -150,6 +154,7 @@ fn event_hubs_premium_as_a_throttled_target() -> Result<()> {
     let mut strait = scenario.copy("compression = 'gzip'")?;
     assert_eq!(imitation.throttled_fetches.load(Ordering::Relaxed), 0);
     strait.wait_log("does not offer IncrementalAlterConfigs", HANG)?;
+    accept_shorter(&strait, "retention.ms")?;
     scenario.move_out_and_back(&mut strait, "")
 }
 

@@ -233,6 +233,11 @@ impl Scenario {
     }
 }
 
+/// A move is refused if its destination keeps less, so an operator has to accept the limit of a service.
+pub(super) fn accept_shorter(strait: &Strait, config: &str) -> Result<()> {
+    run(strait, &format!("flow update {FLOW} topic_configs_exclude=[\"{config}\"]"))
+}
+
 fn move_when_ready(strait: &mut Strait, flow: &str, to: &str, options: &str) -> Result<()> {
     let has_no_failure = |readiness: &Value| {
         readiness["checks"].as_array().is_some_and(|checks| {
