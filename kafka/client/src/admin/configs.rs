@@ -1,6 +1,7 @@
 //! Configurations of topics and of brokers.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use strait_wire::message::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -8,6 +9,7 @@ use strait_wire::message::describe_configs::{
 use strait_wire::message::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
+use tokio::time::timeout;
 
 use super::topics::TopicResults;
 use crate::cluster::Cluster;
@@ -21,6 +23,9 @@ const SET: i8 = 0;
 const DELETE: i8 = 1;
 /// Topics in one request: a response has some 4 KiB for each.
 const TOPICS_AT_ONCE: usize = 500;
+/// How many brokers are asked for a config that all share, and how long each may take.
+const BROKERS_ASKED: usize = 3;
+const BROKER_PATIENCE: Duration = Duration::from_secs(2);
 
 /// A configuration of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,6 +81,20 @@ impl Cluster {
             values.extend(broker.configs.into_iter().filter_map(|config| Some((config.name, config.value?))));
         }
         Ok(values)
+    }
+
+    /// The value of a config that all brokers should share, from the first one that answers. It is `None` if that broker hides it.
+    pub async fn describe_shared_config(&self, name: &str) -> Result<Option<String>, ClientError> {
+        let mut last = ClientError::NoBrokers;
+        for id in self.in_order_of_asking(&*self.metadata().await).into_iter().take(BROKERS_ASKED) {
+            match timeout(BROKER_PATIENCE, self.describe_broker_configs(id, &[name])).await {
+                Ok(Ok(mut values)) => return Ok(values.remove(name)),
+                Ok(Err(refusal @ ClientError::Broker { .. })) => return Err(refusal),
+                Ok(Err(error)) => last = error,
+                Err(_) => {}
+            }
+        }
+        Err(last)
     }
 
     /// All configurations of some topics, with values of the broker and defaults.

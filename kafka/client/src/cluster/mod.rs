@@ -210,7 +210,7 @@ impl Cluster {
     }
 
     /// The brokers' ids, beginning with that of the broker that last answered a request for metadata.
-    fn in_order_of_asking(&self, metadata: &Metadata) -> Vec<i32> {
+    pub(crate) fn in_order_of_asking(&self, metadata: &Metadata) -> Vec<i32> {
         let first = self.inner.last_answered.load(Ordering::Relaxed);
         metadata.brokers.range(first..).chain(metadata.brokers.range(..first)).map(|(id, _)| *id).collect()
     }

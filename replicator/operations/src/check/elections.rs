@@ -33,7 +33,5 @@ pub(super) async fn check(alias: &str, cluster: &Connected) -> Option<Finding> {
 }
 
 async fn value(connected: &Connected) -> Result<Option<String>, ClientError> {
-    let cluster = Cluster::connect(connected.config.clone()).await?;
-    let broker = *cluster.metadata().await.brokers.keys().next().ok_or(ClientError::NoBrokers)?;
-    Ok(cluster.describe_broker_configs(broker, &[UNCLEAN]).await?.remove(UNCLEAN))
+    Cluster::connect(connected.config.clone()).await?.describe_shared_config(UNCLEAN).await
 }

@@ -3,27 +3,20 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
 use strait_replicator_core::acl_plan::{AccessTest, Copies, Listed, OwnAccess, TopicAcl, TopicPattern};
 use strait_replicator_core::shares::Shard;
 use tokio::sync::Mutex;
-use tokio::time::timeout;
 
 use super::own_access::{AccessTestError, may_describe, test_own_access};
 use crate::configuration;
 
 const CONFIG: &str = "allow.everyone.if.no.acl.found";
-/// Without an answer, Strait assumes the worst.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
 /// Whether the cluster says that it is open by default, if it shows that config at all, as `strait broker` does.
 pub(super) async fn shown_default(cluster: &Cluster) -> Option<bool> {
-    let broker = *cluster.metadata().await.brokers.keys().next()?;
-    let configs =
-        timeout(ANSWER_LIMIT, cluster.describe_broker_configs(broker, &[CONFIG])).await.ok()?.ok()?;
-    configs.get(CONFIG)?.trim().to_lowercase().parse().ok()
+    cluster.describe_shared_config(CONFIG).await.ok()??.trim().to_lowercase().parse().ok()
 }
 
 /// Whether a cluster is proven to refuse those whom no ACL names. It changes nothing there.

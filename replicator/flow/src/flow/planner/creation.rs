@@ -6,11 +6,10 @@ use std::time::Duration;
 use strait_client::{BrokerError, NewPartitions, NewTopic, Topic};
 use strait_replicator_core::topic_plan::{Attempt, ConfigChange, Trial, Verdict, remote_replicas};
 use strait_wire::error_code::ErrorCode;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::listing::Listing;
-use super::pacing::PATIENCE;
 use super::requests::{MOST_ROUNDS, count};
 use super::{PlanError, Planner};
 use crate::create_topic::is_about_settings;
@@ -48,7 +47,7 @@ impl Planner {
         let selected = if topics.is_empty() { Vec::new() } else { listing.selected() };
         let originals = BTreeMap::from_iter(selected.into_iter().map(|one| (one.remote, one.topic)));
         let is_replicated = originals.values().any(|topic| replicas_of(topic) > 1);
-        let default = if is_replicated { self.default_replicas(listing).await } else { None };
+        let default = if is_replicated { self.default_replicas().await } else { None };
         let target = (listing.target.brokers.len(), default.unwrap_or(1));
         let due = |topic: &NewTopic| {
             self.refused.get(&topic.name).is_none_or(|refused| refused.at.elapsed() >= REFUSED_FOR)
@@ -82,18 +81,8 @@ impl Planner {
         Ok(created)
     }
 
-    /// The target's `default.replication.factor`, if a broker tells it at once.
-    async fn default_replicas(&self, listing: &Listing) -> Option<usize> {
-        const NAME: &str = "default.replication.factor";
-        let ask = |id| async move {
-            timeout(PATIENCE, self.context.target.describe_broker_configs(id, &[NAME])).await.ok()?.ok()
-        };
-        for id in Vec::from_iter(listing.target.brokers.keys().copied().take(2)) {
-            if let Some(configs) = ask(id).await {
-                return configs.get(NAME)?.parse().ok();
-            }
-        }
-        None
+    async fn default_replicas(&self) -> Option<usize> {
+        self.context.target.describe_shared_config("default.replication.factor").await.ok()??.parse().ok()
     }
 
     /// One answer; true when the topic is there now.
