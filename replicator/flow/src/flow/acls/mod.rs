@@ -89,8 +89,6 @@ pub(super) struct AclTask {
     source_view: StateView,
     /// With the time of the test.
     own_access: Option<(Instant, OwnAccess)>,
-    /// Whether the target says that it is closed by default, with the time of that answer.
-    is_target_closed: Option<(Instant, bool)>,
     created: u64,
     removed: u64,
     /// What was logged last.
@@ -101,16 +99,7 @@ impl AclTask {
     pub(super) fn new(context: AclContext) -> Self {
         let (source_state, source_view) =
             (StateTopic::of(context.source.clone()), StateView::without_positions());
-        Self {
-            context,
-            source_state,
-            source_view,
-            own_access: None,
-            is_target_closed: None,
-            created: 0,
-            removed: 0,
-            said: None,
-        }
+        Self { context, source_state, source_view, own_access: None, created: 0, removed: 0, said: None }
     }
 
     /// Compares the rules of both sides and brings the target's in line, forever.
@@ -152,7 +141,6 @@ impl AclTask {
     /// One pass; gives what was planned, and what of it the target refused.
     async fn pass(&mut self) -> Result<(AclPlan, Refused), SyncError> {
         self.must_own()?;
-        let is_target_closed = self.is_target_closed().await;
         let listed_copies = self.context.copies.borrow_and_update().clone();
         let (context, copies) = (&self.context, listed_copies.clone().unwrap_or_default());
         let (source, target, metadata) = tokio::join!(
@@ -171,6 +159,8 @@ impl AclTask {
         let (at_source, listed) = ((&context.source, &context.source_login), Listed::Acls(source.clone()));
         let is_source_open = context.source_default.is_open(at_source, &context.shard, &listed, &copies);
         let is_source_open = is_source_open.await.map_err(SyncError::Source)?;
+        let is_target_closed =
+            !copies.is_empty() && defaults::shown_default(&context.target).await == Some(false);
         let plan = |copied_to_source: &BTreeMap<TopicAcl, String>, context: &AclContext| {
             let AclContext { flow, rules, made, status, .. } = context;
             let active = ActiveAtTarget::of(flow, status);
@@ -234,16 +224,6 @@ impl AclTask {
             !selection.is_housekeeping(topic) && plan.remove.iter().any(|acl| acl.topics.matches(topic))
         };
         if remote.topics.keys().any(is_guarded) { Err(SyncError::SourceEmptied) } else { Ok(()) }
-    }
-
-    async fn is_target_closed(&mut self) -> bool {
-        if let Some((_, is_closed)) = self.is_target_closed.filter(|(at, _)| at.elapsed() < ACCESS_KNOWN_FOR)
-        {
-            return is_closed;
-        }
-        let is_closed = defaults::shown_default(&self.context.target).await == Some(false);
-        self.is_target_closed = Some((Instant::now(), is_closed));
-        is_closed
     }
 
     async fn own_access(&mut self, acls: &BTreeSet<TopicAcl>) -> Result<OwnAccess, AccessTestError> {
