@@ -18,7 +18,7 @@ use crate::topic::{Topic, numbered};
 pub(crate) use child::Child;
 
 /// A program that copies topics, and how it is tuned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum CopierKind {
     /// `strait replicate`.

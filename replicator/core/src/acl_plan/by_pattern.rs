@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::TopicPattern;
+use super::{TopicAcl, TopicPattern};
 
 /// Items by the names or prefixes of their patterns.
 pub struct ByPattern<'a, T> {
@@ -37,6 +37,12 @@ impl<'a, T> ByPattern<'a, T> {
 
     fn with_prefix_of(&self, name: &str) -> impl Iterator<Item = &'a T> {
         (0..=name.len()).filter_map(move |end| self.prefixes.get(name.get(..end)?)).flatten().copied()
+    }
+}
+
+impl<'a> ByPattern<'a, TopicAcl> {
+    pub fn of_acls(acls: impl IntoIterator<Item = &'a TopicAcl>) -> Self {
+        Self::new(acls, |acl| &acl.topics)
     }
 }
 

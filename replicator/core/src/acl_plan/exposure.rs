@@ -61,7 +61,7 @@ impl Listed {
     }
 
     fn by_topic(&self) -> Option<ByPattern<'_, TopicAcl>> {
-        if let Self::Acls(acls) = self { Some(by_topic(acls)) } else { None }
+        if let Self::Acls(acls) = self { Some(ByPattern::of_acls(acls)) } else { None }
     }
 }
 
@@ -110,7 +110,7 @@ fn is_overridden(deny: &TopicAcl, target: &ByPattern<'_, TopicAcl>, remote: &str
 impl AclRules {
     /// Changes a plan so that each copy has an ACL at every moment, even if the target refuses a part of the plan.
     pub(super) fn close_copies(&self, plan: &mut AclPlan, sides: &AclSides<'_>) {
-        let (source, target) = (by_topic(sides.source), by_topic(sides.target));
+        let (source, target) = (ByPattern::of_acls(sides.source), ByPattern::of_acls(sides.target));
         // A topic that was deleted together with its ACLs has not become more public.
         let existing = BTreeSet::from_iter(sides.topics.iter().map(String::as_str));
         for (remote, _) in sides.copies.iter().filter(|(_, of)| !existing.contains(of.topic.as_str())) {
@@ -127,7 +127,7 @@ impl AclRules {
             !has_any(&source, &of.topic)
                 && (may_open || !was_closed && (sides.default.is_source_open || of.leads_back))
         };
-        let created = by_topic(plan.create.keys());
+        let created = ByPattern::of_acls(plan.create.keys());
         let needs_placeholder = |remote: &str| {
             let placeholder = TopicAcl::placeholder(TopicPattern::literal(remote));
             let is_own = |acl: &TopicAcl| acl.is_for_own_access() && sides.made.contains_key(acl);
@@ -157,10 +157,6 @@ impl AclRules {
             }
         }
     }
-}
-
-fn by_topic<'a>(acls: impl IntoIterator<Item = &'a TopicAcl>) -> ByPattern<'a, TopicAcl> {
-    ByPattern::new(acls, |acl| &acl.topics)
 }
 
 fn has_any(acls: &ByPattern<'_, TopicAcl>, topic: &str) -> bool {

@@ -62,7 +62,7 @@ impl Closing {
 pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Closing {
     let mut closing = Closing::of_open_topics(acls, topics);
     let can_be_denied = |acl: &&TopicAcl| acl.principal != EVERYBODY && !own.contains(&acl.principal);
-    let writers = by_topic(acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied));
+    let writers = ByPattern::of_acls(acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied));
     for topic in topics {
         for acl in writers.matching(topic) {
             closing.deny.insert(TopicAcl {
@@ -82,7 +82,7 @@ pub fn restated<'a>(
     acls: &BTreeSet<TopicAcl>,
     names: impl IntoIterator<Item = (&'a String, &'a String)>,
 ) -> BTreeSet<TopicAcl> {
-    let (acls, mut literal) = (by_topic(acls), BTreeSet::new());
+    let (acls, mut literal) = (ByPattern::of_acls(acls), BTreeSet::new());
     for (topic, new_name) in names {
         literal.extend(
             acls.matching(topic)
@@ -116,12 +116,8 @@ fn lets_write(acl: &TopicAcl) -> bool {
 
 /// Tests whether any of these ACLs is about a topic, in a time that hardly depends on their number.
 fn matcher<'a>(acls: impl Iterator<Item = &'a TopicAcl>) -> impl Fn(&str) -> bool {
-    let acls = by_topic(acls);
+    let acls = ByPattern::of_acls(acls);
     move |topic| acls.matching(topic).next().is_some()
-}
-
-fn by_topic<'a>(acls: impl IntoIterator<Item = &'a TopicAcl>) -> ByPattern<'a, TopicAcl> {
-    ByPattern::new(acls, |acl| &acl.topics)
 }
 
 #[cfg(test)]

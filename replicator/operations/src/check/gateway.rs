@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use strait_client::{Acl, ClientError, ConnectionError, ErrorCode};
+use strait_client::Acl;
 use strait_replicator_flow::configuration::{Cluster, Configuration, Flow, Gateway, Mechanism};
+use strait_replicator_flow::flow::lacks_authorizer;
 
 use super::connections::Connected;
 use super::report::{Finding, Level, MatchingTopic, some_of};
@@ -126,8 +127,7 @@ async fn acls_with_hosts(alias: &str, connected: &Connected) -> Option<Finding> 
         async { strait_client::Cluster::connect(connected.config.clone()).await?.describe_acls().await };
     match described.await {
         Ok(acls) => of_acls(alias, &acls),
-        Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::SECURITY_DISABLED => None,
-        Err(ClientError::Connection(ConnectionError::Unsupported(_))) => None,
+        Err(error) if lacks_authorizer(&error) => None,
         Err(error) => Some(Finding::untested(
             alias,
             CHECK,

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use strait_bench::{DataSet, DistanceOptions, DistanceReport, FarSide, measure_distance};
+use strait_bench::{CopierKind, DataSet, DistanceOptions, DistanceReport, FarSide, measure_distance};
 
 use super::comparison::tables;
-use super::options::{Codec, Copier, SetupArguments, WarmUpArguments, window};
+use super::options::{Codec, SetupArguments, WarmUpArguments, window};
 use super::replicate::milliseconds_before_now;
 use super::{complete, print};
 use crate::Failure;
@@ -49,7 +49,7 @@ pub(super) struct Arguments {
     duration: Duration,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
     /// How many times each replicator is measured. Default: 3, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,

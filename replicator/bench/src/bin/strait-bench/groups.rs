@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use strait_bench::{GroupsOptions, measure_groups};
+use strait_bench::{CopierKind, GroupsOptions, measure_groups};
 
 use super::comparison::tables;
-use super::options::{Copier, SetupArguments, WarmUpArguments};
+use super::options::{SetupArguments, WarmUpArguments};
 use super::{complete, print};
 use crate::Failure;
 
@@ -29,7 +29,7 @@ pub(super) struct Arguments {
     idle: Option<Duration>,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {

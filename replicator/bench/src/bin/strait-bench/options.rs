@@ -36,7 +36,7 @@ pub(super) struct SetupArguments {
 }
 
 impl SetupArguments {
-    pub(super) fn setup(&self, copiers: &[Copier]) -> Result<Setup, Failure> {
+    pub(super) fn setup(&self, copiers: &[CopierKind]) -> Result<Setup, Failure> {
         if !self.peers.exists() {
             let message = format!(
                 "error: --peers {}: there is no such file; benchmarks need a checkout of Strait, whose script \
@@ -48,7 +48,7 @@ impl SetupArguments {
         let running = self.source.clone().zip(self.target.clone());
         Ok(Setup {
             site: Site { script: self.peers.clone(), running },
-            copiers: copiers.iter().map(|copier| (*copier).into()).collect(),
+            copiers: copiers.to_vec(),
             baseline: self.baseline.clone(),
             limit: self.timeout,
             program: crate::strait_program(),
@@ -94,29 +94,6 @@ impl From<Codec> for Compression {
             Codec::Snappy => Self::Snappy,
             Codec::Lz4 => Self::Lz4,
             Codec::Zstd => Self::Zstd,
-        }
-    }
-}
-
-#[derive(Clone, Copy, ValueEnum)]
-pub(super) enum Copier {
-    Strait,
-    Baseline,
-    Floor,
-    Mm2,
-    Mm2Tuned,
-    Mm2Eos,
-}
-
-impl From<Copier> for CopierKind {
-    fn from(copier: Copier) -> Self {
-        match copier {
-            Copier::Strait => Self::Strait,
-            Copier::Baseline => Self::Baseline,
-            Copier::Floor => Self::Floor,
-            Copier::Mm2 => Self::Mm2,
-            Copier::Mm2Tuned => Self::Mm2Tuned,
-            Copier::Mm2Eos => Self::Mm2Eos,
         }
     }
 }

@@ -5,11 +5,12 @@ use std::time::Duration;
 use clap::value_parser;
 use comfy_table::Table;
 use strait_bench::{
-    Network, ProductionOptions, ProductionReport, ProductionRun, StepOutcome, Traffic, measure_production,
+    CopierKind, Network, ProductionOptions, ProductionReport, ProductionRun, StepOutcome, Traffic,
+    measure_production,
 };
 
 use super::comparison::tables;
-use super::options::{Copier, SetupArguments, WarmUpArguments, window};
+use super::options::{SetupArguments, WarmUpArguments, window};
 use super::{complete, print};
 use crate::Failure;
 
@@ -69,7 +70,7 @@ pub(super) struct Arguments {
     seed: u64,
     /// Replicators to compare, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "floor,strait,mm2-tuned")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
     /// How many times each replicator is measured. Default: 3, or 2 with --quick.
     #[arg(long, value_parser = value_parser!(u32).range(1..))]
     rounds: Option<u32>,

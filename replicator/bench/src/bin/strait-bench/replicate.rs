@@ -2,10 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use strait_bench::{DataSet, ReplicateOptions, ReplicateReport, measure_replicate};
+use strait_bench::{CopierKind, DataSet, ReplicateOptions, ReplicateReport, measure_replicate};
 
 use super::comparison::tables;
-use super::options::{Codec, Copier, SetupArguments, WarmUpArguments};
+use super::options::{Codec, SetupArguments, WarmUpArguments};
 use super::{complete, mebibytes, print};
 use crate::Failure;
 
@@ -43,7 +43,7 @@ pub(super) struct Arguments {
     age: humantime::Duration,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
     /// Connect the replicators to both clusters with TLS.
     #[arg(long)]
     tls: bool,

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use comfy_table::Table;
 use strait_bench::{
-    IdleOptions, IdleReport, LatencyOptions, StartOptions, StartReport, measure_idle, measure_latency,
-    measure_start,
+    CopierKind, IdleOptions, IdleReport, LatencyOptions, StartOptions, StartReport, measure_idle,
+    measure_latency, measure_start,
 };
 
 use super::comparison::tables;
-use super::options::{Copier, SetupArguments, WarmUpArguments};
+use super::options::{SetupArguments, WarmUpArguments};
 use super::{complete, mebibytes, print};
 use crate::Failure;
 
@@ -42,7 +42,7 @@ pub(super) struct LatencyArguments {
     brokers: WarmUpArguments,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
 }
 
 pub(super) fn latency(arguments: &LatencyArguments) -> Result<(), Failure> {
@@ -75,7 +75,7 @@ pub(super) struct IdleArguments {
     settle: Option<Duration>,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
 }
 
 pub(super) fn idle(arguments: &IdleArguments) -> Result<(), Failure> {
@@ -125,7 +125,7 @@ pub(super) struct StartArguments {
     rounds: Option<u32>,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
-    copiers: Vec<Copier>,
+    copiers: Vec<CopierKind>,
 }
 
 pub(super) fn start(arguments: &StartArguments) -> Result<(), Failure> {
