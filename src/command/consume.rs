@@ -85,9 +85,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let (isolation, policy) = (config.isolation_level, config.auto_offset_reset);
         // A wrong address is reported at once; the consumer alone would retry.
         Cluster::connect(client.cluster.clone()).await.map_err(failed)?;
-        let mut consumer = Consumer::new(client.cluster, config)
-            .map_err(failed)?
-            .with_rack(settings::rack(arguments, &client.settings));
+        let mut consumer = Consumer::new(client.cluster, config).map_err(failed)?;
         let mut ends = Vec::new();
         match &arguments.group {
             Some(_) => consumer.subscribe(&[&arguments.topic]).map_err(failed)?,

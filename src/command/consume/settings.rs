@@ -8,14 +8,6 @@ use super::Arguments;
 use crate::command::kafka::setting_refused;
 use crate::{Failure, output};
 
-/// `ConsumerConfig` cannot gain this key, because it is released with all its fields.
-const RACK: &str = "client.rack";
-
-pub(super) fn rack(arguments: &Arguments, file: &BTreeMap<String, String>) -> String {
-    let given = arguments.set.iter().rfind(|(key, _)| key == RACK).map(|(_, value)| value);
-    given.or(file.get(RACK)).map_or("", |rack| rack.trim()).to_owned()
-}
-
 pub(super) fn config(
     arguments: &Arguments,
     file: &BTreeMap<String, String>,
@@ -39,7 +31,7 @@ pub(super) fn config(
     if let Some(from) = arguments.from {
         config.auto_offset_reset = from.policy();
     }
-    for (key, value) in arguments.set.iter().filter(|(key, _)| key != RACK) {
+    for (key, value) in &arguments.set {
         config.set(key, value).map_err(wrong)?;
     }
     config.check().map_err(wrong)?;

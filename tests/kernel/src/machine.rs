@@ -20,7 +20,6 @@ pub(crate) const MAIN_STACK_BYTES: usize = 32 << 20;
 
 /// Every thread was blocked without a deadline.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Deadlock;
 
 impl fmt::Display for Deadlock {

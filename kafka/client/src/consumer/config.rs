@@ -114,6 +114,8 @@ settings! {
         "auto.offset.reset" auto_offset_reset: AutoOffsetReset = AutoOffsetReset::Latest;
         /// Whether checksums of batches are verified.
         "check.crcs" check_crcs: bool = true;
+        /// A leader with a `replica.selector.class` sends the consumer to a replica in this rack.
+        "client.rack" client_rack: String = String::new();
         /// The timeout of calls without one of their own.
         "default.api.timeout.ms" default_api_timeout_ms: i32 = 60_000, at least 0;
         "enable.auto.commit" enable_auto_commit: Chosen<bool> = Chosen::ByDefault(true);

@@ -68,6 +68,7 @@ impl Consumer {
         Ok(Self {
             metadata: Arc::default(),
             committer: group.clone().map(Committer::spawn),
+            nearest: NearestReplicas::in_rack(config.client_rack.clone()),
             config,
             cluster,
             group,
@@ -75,18 +76,10 @@ impl Consumer {
             subscriptions: SubscriptionState::default(),
             events: JoinSet::new(),
             nodes: BTreeMap::new(),
-            nearest: NearestReplicas::default(),
             fetched: VecDeque::new(),
             flags: Flags::default(),
             errors: VecDeque::new(),
         })
-    }
-
-    /// Sets Kafka's `client.rack`. A leader with a `replica.selector.class` then sends the consumer to a replica in that rack.
-    #[must_use]
-    pub fn with_rack(mut self, rack: impl Into<String>) -> Self {
-        self.nearest = NearestReplicas::in_rack(rack.into());
-        self
     }
 
     /// Subscribes to topics as a member of the group. Replaces an earlier subscription.
