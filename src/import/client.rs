@@ -89,7 +89,7 @@ fn unused(all: &Settings) -> Vec<&str> {
     let is_used = |name: &str| {
         matches!(names::client(name), Some(names::Effect::Taken))
             || ProducerConfig::KEYS.iter().chain(ConsumerConfig::KEYS).any(|key| *key == name)
-            || matches!(name, "client.id" | "client.rack")
+            || name == "client.id"
             || BESIDES.iter().any(|prefix| name.starts_with(prefix))
     };
     let unknown: Vec<&str> = unknown(all).into_iter().map(|(name, _)| name).collect();

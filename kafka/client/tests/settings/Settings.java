@@ -22,7 +22,8 @@ public class Settings {
         "request.timeout.ms", "retries", "retry.backoff.max.ms", "retry.backoff.ms", "transaction.timeout.ms",
         "transactional.id");
     static final List<String> CONSUMER = List.of("allow.auto.create.topics", "auto.commit.interval.ms",
-        "auto.offset.reset", "check.crcs", "default.api.timeout.ms", "enable.auto.commit", "exclude.internal.topics",
+        "auto.offset.reset", "check.crcs", "client.rack", "default.api.timeout.ms", "enable.auto.commit",
+        "exclude.internal.topics",
         "fetch.max.bytes", "fetch.max.wait.ms", "fetch.min.bytes", "group.id", "group.instance.id", "group.protocol",
         "heartbeat.interval.ms", "isolation.level", "max.partition.fetch.bytes", "max.poll.interval.ms",
         "max.poll.records", "metadata.max.age.ms", "partition.assignment.strategy", "request.timeout.ms",
