@@ -1,7 +1,9 @@
-//! Java properties files: comments, three kinds of separators, continued lines, escapes.
+//! Java properties files, with the line of each entry and without showing their secrets.
 
 use std::collections::BTreeMap;
 
+use encoding_rs::UTF_8;
+use java_properties::{LineContent, PropertiesIter};
 use strait_client::{EncodingError, decode_properties};
 
 /// One pair of key and value; later ones win over earlier ones.
@@ -16,8 +18,10 @@ pub(crate) struct Entry {
 /// Why a file can't be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum PropertiesError {
-    /// A `\u` that is not followed by four hexadecimal digits. What follows it is not shown, because it may be part of a secret.
-    #[error("line {line}: `\\u` needs four hexadecimal digits; write a backslash as `\\\\`")]
+    /// What follows the `\u` is not shown, because it may be part of a secret.
+    #[error(
+        "line {line}: `\\u` needs four hexadecimal digits that name a whole character; write a backslash as `\\\\`"
+    )]
     Escape { line: usize },
     #[error(transparent)]
     Encoding(#[from] EncodingError),
@@ -31,16 +35,14 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<Vec<Entry>, PropertiesError> {
 /// The same for a file of settings, whose unknown keys are shown to the user. A secret that an editor wrapped onto a line of its own
 /// would be such a key, so it is replaced by a description.
 pub(crate) fn parse_settings(bytes: &[u8]) -> Result<Vec<Entry>, PropertiesError> {
-    let (mut entries, mut follows_secret) = (Vec::new(), false);
-    for (line, text) in logical_lines(&decode_properties(bytes)?) {
-        if follows_secret && is_bare_word(&text) {
-            let key =
-                format!("(line {line}, which is not shown because it may continue the secret before it)");
-            entries.push(Entry { key, value: String::new(), line });
+    let text = decode_properties(bytes)?;
+    let (lines, mut entries, mut follows_secret) = (natural_lines(&text), parse_text(&text)?, false);
+    for Entry { key, value, line } in &mut entries {
+        if follows_secret && is_bare_word(lines[*line - 1]) {
+            *key = format!("(line {line}, which is not shown because it may continue the secret before it)");
+            value.clear();
         } else {
-            let entry = entry(line, &text)?;
-            follows_secret = is_secret(&entry.key);
-            entries.push(entry);
+            follows_secret = is_secret(key);
         }
     }
     Ok(entries)
@@ -55,14 +57,30 @@ pub(crate) fn is_secret(key: &str) -> bool {
 
 /// Whether a line has no separator, apart from the padding of Base64. `topics=` is a key with an empty value.
 fn is_bare_word(text: &str) -> bool {
-    let (key, rest) = text.trim_end().split_at(end_of_key(text.trim_end()));
+    let text = text.trim();
+    let (key, rest) = text.split_at(text.find(['=', ':', ' ', '\t']).unwrap_or(text.len()));
     let is_base64 = !key.contains('.') && key.contains(|letter: char| !letter.is_ascii_lowercase());
     rest.is_empty() || is_base64 && matches!(rest, "=" | "==")
 }
 
 /// All pairs of a file that is already decoded.
 pub(crate) fn parse_text(text: &str) -> Result<Vec<Entry>, PropertiesError> {
-    logical_lines(text).into_iter().map(|(line, text)| entry(line, &text)).collect()
+    // The library would drop a last line that ends with a backslash.
+    let (lines, ended, mut entries) = (natural_lines(text), format!("{text}\n"), Vec::new());
+    for parsed in PropertiesIter::new_with_encoding(ended.as_bytes(), UTF_8) {
+        match parsed.map(|parsed| (parsed.line_number(), parsed.consume_content())) {
+            Ok((line, LineContent::KVPair(key, value))) => entries.push(Entry { key, value, line }),
+            Ok((_, LineContent::Comment(_))) => {}
+            Err(error) => {
+                // Unlike Java, the library also reads the escapes of a comment, such as `# C:\users`.
+                let line = error.line_number().unwrap_or(1);
+                if !lines[line - 1].trim_start().starts_with(['#', '!']) {
+                    return Err(PropertiesError::Escape { line });
+                }
+            }
+        }
+    }
+    Ok(entries)
 }
 
 /// Keys that are given more than once, each with its lines. The last one counts.
@@ -81,86 +99,9 @@ pub(crate) fn tell_repeated(entries: &[Entry]) {
     }
 }
 
-/// Lines without comments and blank ones; a line that ends with an odd number of backslashes continues on the next.
-fn logical_lines(text: &str) -> Vec<(usize, String)> {
-    let mut lines: Vec<(usize, String)> = Vec::new();
-    let mut continues = false;
-    for (index, natural) in natural_lines(text).enumerate() {
-        let natural = natural.trim_start_matches(is_blank);
-        if !continues && (natural.is_empty() || natural.starts_with(['#', '!'])) {
-            continue;
-        }
-        let backslashes = natural.chars().rev().take_while(|letter| *letter == '\\').count();
-        let is_continued = backslashes % 2 == 1;
-        let piece = if is_continued { &natural[..natural.len() - 1] } else { natural };
-        match lines.last_mut() {
-            Some((_, line)) if continues => line.push_str(piece),
-            _ => lines.push((index + 1, piece.to_owned())),
-        }
-        continues = is_continued;
-    }
-    lines
-}
-
 /// `\r\n`, `\n` and `\r` each end a line.
-fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
-    text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'))
-}
-
-fn is_blank(letter: char) -> bool {
-    matches!(letter, ' ' | '\t' | '\u{c}')
-}
-
-fn entry(line: usize, text: &str) -> Result<Entry, PropertiesError> {
-    let key_end = end_of_key(text);
-    let (key, rest) = text.split_at(key_end);
-    let rest = rest.trim_start_matches(is_blank);
-    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(is_blank);
-    Ok(Entry { key: unescape(key, line)?, value: unescape(value, line)?, line })
-}
-
-fn end_of_key(text: &str) -> usize {
-    let mut escaped = false;
-    for (at, letter) in text.char_indices() {
-        if !escaped && (matches!(letter, '=' | ':') || is_blank(letter)) {
-            return at;
-        }
-        escaped = !escaped && letter == '\\';
-    }
-    text.len()
-}
-
-fn unescape(text: &str, line: usize) -> Result<String, PropertiesError> {
-    let mut units: Vec<u16> = Vec::with_capacity(text.len());
-    let mut buffer = [0; 2];
-    let mut letters = text.chars();
-    while let Some(letter) = letters.next() {
-        let plain = match letter {
-            '\\' => match letters.next() {
-                Some('u') => {
-                    units.push(code_unit(&mut letters, line)?);
-                    continue;
-                }
-                Some('t') => '\t',
-                Some('n') => '\n',
-                Some('r') => '\r',
-                Some('f') => '\u{c}',
-                Some(other) => other,
-                None => continue,
-            },
-            plain => plain,
-        };
-        units.extend_from_slice(plain.encode_utf16(&mut buffer));
-    }
-    // Two escapes may be the halves of one character.
-    Ok(String::from_utf16_lossy(&units))
-}
-
-fn code_unit(letters: &mut std::str::Chars<'_>, line: usize) -> Result<u16, PropertiesError> {
-    let digits: String = letters.take(4).collect();
-    let all_digits = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| all_digits);
-    unit.ok_or(PropertiesError::Escape { line })
+fn natural_lines(text: &str) -> Vec<&str> {
+    text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r')).collect()
 }
 
 #[cfg(test)]
@@ -220,7 +161,8 @@ mod tests {
     #[test]
     fn escapes_are_replaced() {
         assert_pair(r"a\=b\:c\ d = \t\n\r\f\\\q", "a=b:c d", "\t\n\r\u{c}\\q");
-        assert_pair(r"a = \u00e9\uD83D\uDE00", "a", "é😀");
+        assert_pair(r"a = \u00e9", "a", "é");
+        assert_pair("# C:\\users\ra = b", "a", "b");
         assert_pair(r"topics.exclude = .*[\-\.]internal", "topics.exclude", ".*[-.]internal");
     }
 
@@ -242,6 +184,8 @@ mod tests {
     fn a_broken_escape_is_named_with_its_line() {
         let error = parse(b"a = b\nc = \\u12g4").expect_err("no escape");
         assert_eq!(error, PropertiesError::Escape { line: 2 });
+        let error = parse(br"a = \uD83D\uDE00").expect_err("halves of a character");
+        assert_eq!(error, PropertiesError::Escape { line: 1 });
         let error = parse(b"a = \\u12").expect_err("too short");
         assert_eq!(error, PropertiesError::Escape { line: 1 });
     }
