@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use futures_util::future::join_all;
 use strait_gateway_core::{Addresses, Agreement};
 use strait_http::{Access, AccessSettings, Registry, Role, Server};
@@ -50,7 +51,26 @@ pub enum GatewayError {
 
 /// Runs a gateway until `stop` completes, and then drains it. The configuration must have been validated. `on_ready` is called once all
 /// ports are bound, without waiting for the clusters.
-pub async fn serve(
+pub fn serve<'a>(
+    configuration: Configuration,
+    options: GatewayOptions,
+    on_ready: impl FnOnce() + 'a,
+    stop: impl Future<Output = ()> + 'a,
+) -> LocalBoxFuture<'a, Result<(), GatewayError>> {
+    boxed(configuration, options, Box::new(on_ready), Box::pin(stop))
+}
+
+/// An `async fn` is compiled in the crate that polls it, with that crate's optimizations. This function keeps the code here.
+fn boxed<'a>(
+    configuration: Configuration,
+    options: GatewayOptions,
+    on_ready: Box<dyn FnOnce() + 'a>,
+    stop: LocalBoxFuture<'a, ()>,
+) -> LocalBoxFuture<'a, Result<(), GatewayError>> {
+    Box::pin(until_stopped(configuration, options, on_ready, stop))
+}
+
+async fn until_stopped(
     configuration: Configuration,
     options: GatewayOptions,
     on_ready: impl FnOnce(),

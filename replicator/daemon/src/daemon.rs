@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use strait_http::{Access, AccessError, AccessSettings, Server};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Configuration, Http};
@@ -83,7 +84,28 @@ fn access(http: &Http, address: SocketAddr) -> Result<Access, DaemonError> {
 
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile. `started` is called once flows
 /// and HTTP server run, whether or not clusters answer.
-pub async fn replicate(
+pub fn replicate<'a>(
+    configuration: Configuration,
+    options: DaemonOptions,
+    status: DaemonStatus,
+    started: impl FnOnce() + 'a,
+    shutdown: impl Future<Output = ()> + 'a,
+) -> LocalBoxFuture<'a, Result<(), DaemonError>> {
+    boxed(configuration, options, status, Box::new(started), Box::pin(shutdown))
+}
+
+/// An `async fn` is compiled in the crate that polls it, with that crate's optimizations. This function keeps the code here.
+fn boxed<'a>(
+    configuration: Configuration,
+    options: DaemonOptions,
+    status: DaemonStatus,
+    started: Box<dyn FnOnce() + 'a>,
+    shutdown: LocalBoxFuture<'a, ()>,
+) -> LocalBoxFuture<'a, Result<(), DaemonError>> {
+    Box::pin(until_stopped(configuration, options, status, started, shutdown))
+}
+
+async fn until_stopped(
     configuration: Configuration,
     options: DaemonOptions,
     status: DaemonStatus,

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use futures_util::future::join_all;
 use strait_broker_core::metadata::{FolderOrigin, SingleNode};
 use strait_broker_log::{DiskStore, Store};
@@ -55,8 +56,8 @@ pub enum BrokerError {
 /// that has failed.
 pub async fn run(
     settings: Settings,
-    started: impl FnOnce(&str),
-    stop: impl Future<Output = ()>,
+    started: impl FnOnce(&str) + Send,
+    stop: impl Future<Output = ()> + Send,
 ) -> Result<(), BrokerError> {
     run_on(Arc::new(DiskStore), settings, started, stop).await
 }
@@ -65,7 +66,26 @@ pub async fn run(
 ///
 /// # Errors
 /// As [`run`].
-pub async fn run_on(
+pub fn run_on<'a>(
+    store: Arc<dyn Store>,
+    settings: Settings,
+    started: impl FnOnce(&str) + Send + 'a,
+    stop: impl Future<Output = ()> + Send + 'a,
+) -> BoxFuture<'a, Result<(), BrokerError>> {
+    boxed(store, settings, Box::new(started), Box::pin(stop))
+}
+
+/// An `async fn` is compiled in the crate that polls it, with that crate's optimizations. This function keeps the code here.
+fn boxed<'a>(
+    store: Arc<dyn Store>,
+    settings: Settings,
+    started: Box<dyn FnOnce(&str) + Send + 'a>,
+    stop: BoxFuture<'a, ()>,
+) -> BoxFuture<'a, Result<(), BrokerError>> {
+    Box::pin(until_stopped(store, settings, started, stop))
+}
+
+async fn until_stopped(
     store: Arc<dyn Store>,
     settings: Settings,
     started: impl FnOnce(&str),

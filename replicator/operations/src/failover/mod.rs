@@ -28,6 +28,7 @@ pub mod verification;
 // The flow that copies back.
 pub(crate) mod way_back;
 
+use futures_util::future::LocalBoxFuture;
 use strait_replicator_flow::flow::Ended;
 use tokio::sync::watch;
 
@@ -59,20 +60,22 @@ impl Failover {
     }
 
     /// Runs until `shutdown` says true.
-    pub async fn run(self, mut shutdown: watch::Receiver<bool>) -> Ended {
-        let all = async {
-            tokio::join!(
-                self.readiness.run(),
-                self.operations.run(),
-                self.verifications.run(),
-                self.drills.run()
-            )
-        };
-        tokio::select! {
-            _ = all => {}
-            // An error means that the sender is gone: stop too.
-            _ = shutdown.wait_for(|stop| *stop) => {}
-        }
-        Ended::Stopped
+    pub fn run(self, mut shutdown: watch::Receiver<bool>) -> LocalBoxFuture<'static, Ended> {
+        Box::pin(async move {
+            let all = async {
+                tokio::join!(
+                    self.readiness.run(),
+                    self.operations.run(),
+                    self.verifications.run(),
+                    self.drills.run()
+                )
+            };
+            tokio::select! {
+                _ = all => {}
+                // An error means that the sender is gone: stop too.
+                _ = shutdown.wait_for(|stop| *stop) => {}
+            }
+            Ended::Stopped
+        })
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use strait_client::{ClientError, Cluster, ErrorCode, Membership, MembershipConfig};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::{
@@ -93,30 +94,32 @@ impl GroupError {
 }
 
 /// Takes part until `shutdown` says true, or another worker has the same identity.
-pub async fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> Ended {
-    let (asked, is_draining) = watch::channel(false);
-    parts.status.add_worker(&parts.alias, WorkerStatus::new(&parts.group));
-    let mut worker = Worker {
-        shares: RunningShards::new(BTreeMap::new(), parts.status.clone()),
-        following: parts.parts.clone(),
-        membership: None,
-        session_timeout: SESSION_TIMEOUT,
-        is_draining,
-        told: Member::default(),
-        loads: LoadWatch::default(),
-        started: Instant::now(),
-        generation: -1,
-        last_failure: LastFailure::default(),
-        parts: &parts,
-    };
-    let is_fenced = tokio::select! {
-        () = worker.take_part() => true,
-        () = state_watch::observe(&parts, asked) => false,
-        // An error means that the sender is gone: stop too.
-        _ = shutdown.wait_for(|stop| *stop) => false,
-    };
-    worker.leave(is_fenced).await;
-    if is_fenced { Ended::Fenced } else { Ended::Stopped }
+pub fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> LocalBoxFuture<'static, Ended> {
+    Box::pin(async move {
+        let (asked, is_draining) = watch::channel(false);
+        parts.status.add_worker(&parts.alias, WorkerStatus::new(&parts.group));
+        let mut worker = Worker {
+            shares: RunningShards::new(BTreeMap::new(), parts.status.clone()),
+            following: parts.parts.clone(),
+            membership: None,
+            session_timeout: SESSION_TIMEOUT,
+            is_draining,
+            told: Member::default(),
+            loads: LoadWatch::default(),
+            started: Instant::now(),
+            generation: -1,
+            last_failure: LastFailure::default(),
+            parts: &parts,
+        };
+        let is_fenced = tokio::select! {
+            () = worker.take_part() => true,
+            () = state_watch::observe(&parts, asked) => false,
+            // An error means that the sender is gone: stop too.
+            _ = shutdown.wait_for(|stop| *stop) => false,
+        };
+        worker.leave(is_fenced).await;
+        if is_fenced { Ended::Fenced } else { Ended::Stopped }
+    })
 }
 
 struct Worker<'a> {

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use futures_util::future::join_all;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
@@ -51,17 +52,22 @@ pub struct MonitorContext {
 }
 
 /// Watches until `shutdown` says true. Other flows or clusters are watched from when they are known.
-pub async fn monitor(mut parts: MonitorContext, mut shutdown: watch::Receiver<bool>) -> Ended {
-    loop {
-        let monitored = parts.monitored.borrow_and_update().clone();
-        let mut newer = parts.monitored.clone();
-        tokio::select! {
-            () = watch_all(&parts, &monitored) => {}
-            Ok(()) = newer.changed() => {}
-            // An error means that the sender is gone: stop too.
-            _ = shutdown.wait_for(|stop| *stop) => return Ended::Stopped,
+pub fn monitor(
+    mut parts: MonitorContext,
+    mut shutdown: watch::Receiver<bool>,
+) -> LocalBoxFuture<'static, Ended> {
+    Box::pin(async move {
+        loop {
+            let monitored = parts.monitored.borrow_and_update().clone();
+            let mut newer = parts.monitored.clone();
+            tokio::select! {
+                () = watch_all(&parts, &monitored) => {}
+                Ok(()) = newer.changed() => {}
+                // An error means that the sender is gone: stop too.
+                _ = shutdown.wait_for(|stop| *stop) => return Ended::Stopped,
+            }
         }
-    }
+    })
 }
 
 /// Watches these clusters and flows, forever.
