@@ -33,6 +33,20 @@ impl Bridge {
         Self { east, west, world: World::enter() }
     }
 
+    /// Takes a [`SharedKafka`] broker as the source, and starts the target with more broker properties.
+    pub fn with_own_target(properties: &[&str]) -> Self {
+        let east = SharedKafka::take(kafka::source()).expect("the source");
+        let west = Kafka::start_with(kafka::target(), properties).expect("the target").into();
+        Self { east, west, world: World::enter() }
+    }
+
+    /// Starts the source with more broker properties, and takes a [`SharedKafka`] broker as the target.
+    pub fn with_own_source(properties: &[&str]) -> Self {
+        let east = Kafka::start_with(kafka::source(), properties).expect("the source").into();
+        let west = SharedKafka::take(kafka::target()).expect("the target");
+        Self { east, west, world: World::enter() }
+    }
+
     /// Starts both, the source with more broker properties.
     pub fn enter(east_properties: &[&str]) -> Self {
         Self::enter_with(east_properties, &[])

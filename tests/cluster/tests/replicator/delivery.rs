@@ -23,7 +23,7 @@ const REPEATED: &str = "repeated=";
 
 #[test]
 fn each_mode_keeps_its_promise_through_kills() {
-    let bridge = Bridge::enter_with(&[], &["log.cleaner.enable=false"]);
+    let bridge = Bridge::with_own_target(&["log.cleaner.enable=false"]);
     let mut random = Random::announced("delivery");
     let mut cases = Cases::begin();
     cases.run("transactions", || transactions(&bridge, &mut random));

@@ -11,6 +11,7 @@ use strait_cluster_tests::copied::Pair;
 use strait_cluster_tests::kafka::{self, Kafka};
 use strait_cluster_tests::produce::{self, Load, Stream};
 use strait_cluster_tests::random::Random;
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
@@ -85,7 +86,7 @@ fn kill_brokers(copy: &mut Copy, kills: u64) {
 #[test]
 fn the_target_is_away() {
     let world = World::enter();
-    let east = Kafka::start(kafka::source()).expect("the source");
+    let east = SharedKafka::take(kafka::source()).expect("the source");
     let west = Kafka::start(kafka::target()).expect("the target");
     for (name, partitions) in [("orders", PARTITIONS), ("live", 1)] {
         topic::create(&east, name, partitions, &[]).expect("a topic");

@@ -11,6 +11,7 @@ use strait_cluster_tests::copied::Pair;
 use strait_cluster_tests::digest::Timestamps;
 use strait_cluster_tests::kafka::{CURRENT, Kafka};
 use strait_cluster_tests::numbered::fill;
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
@@ -22,7 +23,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 fn reading_and_describing_is_enough() {
     let world = World::enter();
     let east = Kafka::start_secured(CURRENT).expect("the source");
-    let west = Kafka::start(CURRENT).expect("the target");
+    let west = SharedKafka::take(CURRENT).expect("the target");
     for name in ["granted", "hidden"] {
         topic::create(&east, name, 2, &["retention.ms=7654321"]).expect("a topic");
         fill(&east, name, "record", 0..100);

@@ -21,7 +21,7 @@ const RECORDS: u64 = 100_000;
 #[test]
 fn a_second_instance_takes_over() {
     let west = ["producer.id.expiration.check.interval.ms=500"];
-    let bridge = Bridge::enter_with(&[], &west);
+    let bridge = Bridge::with_own_target(&west);
     let mut cases = Cases::begin();
     cases.run("new data", || takes_over(&bridge, "new", HOUR));
     cases.run("data 30 days old", || takes_over(&bridge, "old", 30 * 24 * HOUR));

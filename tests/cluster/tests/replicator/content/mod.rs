@@ -12,7 +12,7 @@ use strait_cluster_tests::cases::Cases;
 #[test]
 fn the_target_holds_what_consumers_of_the_source_see() {
     let properties = ["log.cleaner.backoff.ms=100"];
-    let bridge = Bridge::enter(&properties);
+    let bridge = Bridge::with_own_source(&properties);
     let mut cases = Cases::begin();
     cases.run("transactions, many of them aborted", || transactions::are_copied_once_committed(&bridge));
     cases.run("transactions open while the copy runs", || transactions::are_waited_for(&bridge));

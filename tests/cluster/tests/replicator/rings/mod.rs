@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use strait_cluster_tests::cases::Cases;
 use strait_cluster_tests::kafka::{self, Kafka};
 use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::strait::{Flow, Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
@@ -27,7 +28,7 @@ fn no_record_comes_back() {
     let world = World::enter();
     // Each writes to the next, so what is chosen as source and as target take turns.
     let releases = [kafka::source(), kafka::target(), kafka::source()];
-    let clusters = releases.map(|release| Kafka::start(release).expect("a cluster"));
+    let clusters = releases.map(|release| SharedKafka::take(release).expect("a cluster"));
     let records = i64::try_from(settings::number("STRAIT_RING_RECORDS", 200)).expect("a number");
     // Records that go round come by more often than this.
     let quiet = Duration::from_secs(settings::number("STRAIT_QUIET_SECONDS", 3));
@@ -66,7 +67,7 @@ fn no_record_comes_back() {
 
 /// Clusters with a flow from each to the next, and a topic of the same name at each.
 struct Ring<'a> {
-    clusters: &'a [Kafka],
+    clusters: &'a [SharedKafka],
     topic: String,
     records: i64,
     quiet: Duration,
@@ -98,7 +99,7 @@ impl Ring<'_> {
     }
 
     fn named(&self) -> impl Iterator<Item = (&'static str, &Kafka)> {
-        NAMES.into_iter().zip(self.clusters)
+        NAMES.into_iter().zip(self.clusters.iter().map(|cluster| &**cluster))
     }
 
     fn after(&self, index: usize) -> usize {
