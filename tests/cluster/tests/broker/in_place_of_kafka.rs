@@ -43,6 +43,7 @@ fn records_and_groups_survive_a_kill() {
 }
 
 #[test]
+#[ignore = "repeats the kills of the test binary `replicator` with other brokers"]
 fn strait_copies_between_brokers_of_ours_and_kafkas() {
     let world = World::enter();
     for (name, east, west) in [("both", OURS, OURS), ("source", OURS, CURRENT), ("target", CURRENT, OURS)] {

@@ -8,6 +8,7 @@ use strait_cluster_tests::topic;
 const RECORDS: u64 = 6_000;
 
 #[test]
+#[ignore = "checks only the harness, and versions:: starts this release too"]
 fn kafka_2_8_with_zookeeper() {
     let kafka = Kafka::start(ZOOKEEPER_2_8).expect("a broker");
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {

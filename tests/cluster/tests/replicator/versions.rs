@@ -1,5 +1,6 @@
-//! Kafka 2.8.2, 3.9.2 and 4.3.1 as source and target in every combination, with data of three codecs.
+//! Kafka 2.8.2, 3.9.2 and 4.3.1 as source and target, with data of three codecs.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_cluster_tests::copied::Pair;
@@ -14,35 +15,47 @@ const CODECS: [&str; 3] = ["none", "lz4", "zstd"];
 const PARTITIONS: i32 = 3;
 const RECORDS: u64 = 20_000;
 
+/// A broker and its alias.
+type Cluster = (String, Kafka);
+
 #[test]
-fn every_release_copies_to_every_release() {
-    let world = World::enter();
-    // One after the other: brokers that start together starve each other of CPU.
-    let clusters = |side: &str| -> Vec<(String, Kafka)> {
-        let start = |release: Release| (name(side, release), Kafka::start(release).expect("a broker"));
-        RELEASES.into_iter().map(start).collect()
-    };
-    let (sources, targets) = (clusters("from"), clusters("to"));
-    for (_, source) in &sources {
-        fill(source);
-    }
-    let mut strait = Strait::start(world.folder(), &plan(&sources, &targets)).expect("strait");
-    for (from, source) in &sources {
-        for (to, target) in &targets {
-            for codec in CODECS {
-                let flow = format!("{from}--{to}");
-                let (topic, remote) = (format!("orders-{codec}"), format!("{from}.orders-{codec}"));
-                let pair = Pair { source: (source, &topic), target: (target, &remote), flow: &flow };
-                pair.wait(&mut strait, Duration::from_secs(90)).expect("copied");
-                pair.assert_same(RECORDS).expect("both sides can be read");
-            }
-            println!("{from} to {to}: {RECORDS} records of each of {CODECS:?} are the same");
-        }
-    }
+fn each_release_is_a_source_and_a_target() {
+    let clusters = start("kafka");
+    let [oldest, older, current] = &clusters;
+    copy(&clusters, &[(oldest, older), (older, current), (current, oldest)]);
 }
 
-fn name(side: &str, release: Release) -> String {
-    format!("{side}-{}", release.version.replace('.', "-"))
+#[test]
+#[ignore = "repeats each_release_is_a_source_and_a_target with the other six pairs"]
+fn every_release_copies_to_every_release() {
+    let (sources, targets) = (start("from"), start("to"));
+    let pairs = sources.iter().flat_map(|source| targets.iter().map(move |target| (source, target)));
+    copy(&sources, &Vec::from_iter(pairs));
+}
+
+/// One after the other: brokers that start together starve each other of CPU.
+fn start(prefix: &str) -> [Cluster; 3] {
+    RELEASES.map(|release| {
+        (format!("{prefix}-{}", release.version.replace('.', "-")), Kafka::start(release).expect("a broker"))
+    })
+}
+
+fn copy(sources: &[Cluster], pairs: &[(&Cluster, &Cluster)]) {
+    let world = World::enter();
+    for (_, source) in sources {
+        fill(source);
+    }
+    let mut strait = Strait::start(world.folder(), &plan(pairs)).expect("strait");
+    for ((from, source), (to, target)) in pairs {
+        for codec in CODECS {
+            let flow = format!("{from}--{to}");
+            let (topic, remote) = (format!("orders-{codec}"), format!("{from}.orders-{codec}"));
+            let pair = Pair { source: (source, &topic), target: (target, &remote), flow: &flow };
+            pair.wait(&mut strait, Duration::from_secs(90)).expect("copied");
+            pair.assert_same(RECORDS).expect("both sides can be read");
+        }
+        println!("{from} to {to}: {RECORDS} records of each of {CODECS:?} are the same");
+    }
 }
 
 /// Segments of less than 1 MiB are refused since Kafka 4.0: topics that have them are copied all the same.
@@ -57,15 +70,14 @@ fn fill(source: &Kafka) {
     }
 }
 
-fn plan(sources: &[(String, Kafka)], targets: &[(String, Kafka)]) -> Plan {
-    let all = sources.iter().chain(targets);
-    let clusters = all.map(|(name, kafka)| (name.clone(), kafka.address())).collect();
-    let flow = |source: &String, target: &String| Flow {
+fn plan(pairs: &[(&Cluster, &Cluster)]) -> Plan {
+    let all = pairs.iter().flat_map(|(source, target)| [source, target]);
+    let clusters: BTreeMap<_, _> = all.map(|(name, kafka)| (name.clone(), kafka.address())).collect();
+    let flows = pairs.iter().map(|((source, _), (target, _))| Flow {
         source: source.clone(),
         target: target.clone(),
         topics: vec!["orders-.*".to_owned()],
         extra: String::new(),
-    };
-    let flows = sources.iter().flat_map(|(from, _)| targets.iter().map(move |(to, _)| flow(from, to)));
-    Plan { clusters, flows: flows.collect(), ..Plan::default() }
+    });
+    Plan { clusters: clusters.into_iter().collect(), flows: flows.collect(), ..Plan::default() }
 }

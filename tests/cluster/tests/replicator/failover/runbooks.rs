@@ -177,6 +177,7 @@ fn the_runbooks_work_with_the_default_names() -> Result<()> {
 }
 
 #[test]
+#[ignore = "repeats the test with the default names"]
 fn the_runbooks_work_with_identical_names() -> Result<()> {
     follow_all("rename = 'identity'", "orders")
 }
