@@ -227,6 +227,7 @@ impl Peer {
             .args(["start", "peer", &port.to_string()])
             .env("STRAIT_KAFKA_LIBS", &self.libraries)
             .env("STRAIT_PEERS", &self.state)
+            .env("JIT_LEVEL", "1")
             .env("SIDE_PORT", side.to_string())
             .status();
         assert!(status.expect("tests/peers/kafka runs").success());

@@ -23,6 +23,7 @@ fn bench(benchmark: &str, options: &str) -> Value {
                 "0s",
             ])
             .args(options.split(' '))
+            .env("JIT_LEVEL", "1")
             .arg("--peers")
             .arg(world::repository().join("tests/peers/kafka")),
     )
