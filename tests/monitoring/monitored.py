@@ -74,6 +74,13 @@ def get(url):
         return None
 
 
+def fail_over_without_reverse(flow: str, **options: object) -> None:
+    """Begins a failover after which Strait does not copy back. No command offers that."""
+    body = json.dumps({"reverse": False, **options}).encode()
+    url = f"http://{FIRST}/v1/flows/{flow}/failover?reason=test"
+    urllib.request.urlopen(urllib.request.Request(url, body, {"content-type": "application/json"}), timeout=60).close()
+
+
 def configuration(http, instance, flows, extra=""):
     text = f'{extra}instance_id = "{instance}"\n[http]\nlisten = "{http}"\n'
     for source, target, settings in flows:

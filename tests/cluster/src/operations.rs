@@ -11,9 +11,13 @@ use crate::wait::Attempt;
 const LIMIT: Duration = Duration::from_secs(120);
 
 impl Strait {
-    /// Begins an operation, such as `promote`, and gives its id.
+    /// Begins an operation, such as `promote`, and gives its id. A failover leaves the reverse to the test, unless its options ask for one.
     pub fn begin_operation(&self, flow: &str, verb: &str, options: &Value) -> Result<String> {
-        let begun = self.change("POST", &format!("/v1/flows/{flow}/{verb}?reason=test"), options)?;
+        let mut options = options.clone();
+        if verb == "failover" && options["reverse"].is_null() {
+            options["reverse"] = false.into();
+        }
+        let begun = self.change("POST", &format!("/v1/flows/{flow}/{verb}?reason=test"), &options)?;
         Ok(begun["id"].as_str().context("an operation without id")?.to_owned())
     }
 

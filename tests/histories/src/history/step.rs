@@ -115,6 +115,11 @@ impl Move {
         if self.operation == Operation::Failback { self.flow.source } else { self.flow.target }
     }
 
+    /// The operator of a failover that is neither a drill nor chosen by Strait runs the reverse by hand, or continues without one.
+    pub(crate) fn declines_reverse(self) -> bool {
+        self.operation == Operation::Failover && !self.is_drill && !self.names_cluster
+    }
+
     pub(crate) fn plain(operation: Operation, flow: Pair) -> Self {
         Self {
             operation,

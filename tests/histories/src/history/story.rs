@@ -147,7 +147,9 @@ impl Display for Move {
                 let accepts_loss = if operation == Operation::Failover { " --accept-loss" } else { "" };
                 write!(f, "$ strait move {} --to {}{accepts_loss}", self.flow, self.destination())?;
             }
-            (false, Operation::Failover) => write!(f, "$ strait failover now {}", self.flow)?,
+            _ if self.declines_reverse() => {
+                write!(f, "POST /v1/flows/{}/failover with reverse = false", self.flow)?
+            }
             (false, Operation::Reverse) => write!(f, "$ strait failover reverse {}", self.flow)?,
             (false, operation) => write!(f, "POST /v1/flows/{}/{operation}", self.flow)?,
             (true, Operation::Promote) => write!(f, "$ strait failover drill {} switchover", self.flow)?,

@@ -64,7 +64,7 @@ fn hidden_topics(stage: &Stage, site: Site) -> Vec<Topic> {
 fn must_be_ready(asked: Move) -> Option<Pair> {
     match asked.operation {
         Operation::Promote if !asked.force => Some(asked.flow),
-        Operation::Failback if !asked.force && asked.names_cluster => Some(asked.flow.reversed()),
+        Operation::Failback if !asked.force => Some(asked.flow.reversed()),
         _ => None,
     }
 }
@@ -91,6 +91,9 @@ fn has_arrived_by_another_path(stage: &Stage, asked: Move) -> bool {
 fn options_of(asked: Move) -> Value {
     // Apache Kafka cannot send clients away, and the broker is to be a model of it.
     let mut options = json!({ "force": asked.force, "send_clients_away": "never" });
+    if asked.declines_reverse() {
+        options["reverse"] = json!(false);
+    }
     if let Some(unsent) = asked.unsent {
         options["unsent"] = json!(unsent);
     }

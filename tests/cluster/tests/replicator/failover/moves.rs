@@ -268,8 +268,15 @@ fn the_other_topics_follow_those_of_a_failover_only_after_its_reverse() -> Resul
     let mut pair = Pair::start(Authorizer::None)?;
     pair.strait.operate("east--west", "failover", &json!({ "topics": ["payments"], "force": true }))?;
     refuse(&pair, "west", "run `strait failover reverse east--west` first")?;
+    let refusal = pair.strait.begin_operation("east--west", "promote", &json!({ "force": true }));
+    ensure!(refusal.is_err_and(|error| error.to_string().contains("are not copied back yet")));
     pair.strait.operate("east--west", "reverse", &json!({}))?;
-    pass(&pair, "west", "")
+    pass(&pair, "west", "")?;
+
+    println!("a failover that a request names is followed by its reverse too");
+    pass(&pair, "east", "")?;
+    pair.strait.begin_operation("east--west", "failover", &json!({ "reverse": true }))?;
+    await_reverse(&mut pair, "east--west")
 }
 
 #[test]
