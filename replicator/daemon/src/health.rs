@@ -214,8 +214,7 @@ impl HealthSource {
         clients.split_brain_at_ms = active.split_brain_at_ms.filter(|_| has_moved_them);
         clients.unsent_records = active.unsent_records;
         if let Some(last) = self.failover.operations.latest(&status.id) {
-            clients.copies_back_automatically =
-                last.is_move && last.kind == OperationKind::Failover && last.options.reverse;
+            clients.copies_back_automatically = last.kind == OperationKind::Failover && last.options.reverse;
             clients.failed_reverse = last.aborted_because.filter(|_| last.kind == OperationKind::Reverse);
         }
         clients

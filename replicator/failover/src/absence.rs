@@ -136,11 +136,11 @@ impl<'a> Absence<'a> {
         };
         let is_rebuilt =
             self.source_id.zip(record.cluster_ids.get(*source)).is_some_and(|(now, before)| now != before);
-        match (self.is_copied_back(), self.last.is_some_and(|last| last.is_move)) {
+        match (self.is_copied_back(), self.last.is_some_and(|last| last.options.reverse)) {
             (false, _) if self.is_reversing() => format!(
                 "Strait is bringing {source} up to date; `strait status {id} operation` shows what it is waiting for"
             ),
-            (true, true) if let Some(records @ 1..) = self.unsent_records => format!(
+            (true, _) if let Some(records @ 1..) = self.unsent_records => format!(
                 "{records} records exist only at {source} and wait for your decision; to move clients there, run \
                  `strait move {id} --to {source} --unsent drop`{}",
                 choices_after_drop(self.keeps_offsets)
@@ -223,13 +223,15 @@ mod tests {
     fn the_next_step_names_what_is_still_missing() {
         let (mut own, opposite) = (away(("east", "west")), away(("west", "east")));
         own.cluster_ids.insert("east".to_owned(), "first".to_owned());
-        let (moved, reverse) = (Operation { is_move: true, ..begun(Failover) }, begun(Reverse));
+        let (moved, reverse) = (begun(Failover), begun(Reverse));
+        let declined = Operation { options: Options { reverse: false, ..moved.options }, ..moved.clone() };
         let failed_over = Absence { record: Some(&own), ..Absence::new("east", "west") };
         let moved = Absence { last: Some(&moved), ..failed_over };
         let copied = Absence { is_opposite_running: true, ..moved };
         for (absence, expected) in [
             (Absence { record: Some(&opposite), ..moved }, "nothing to do"),
             (failed_over, "when east is back"),
+            (Absence { last: Some(&declined), ..moved }, "when east is back"),
             (Absence { source_id: Some("first"), ..moved }, "Strait copies back to east"),
             (Absence { source_id: Some("second"), ..moved }, "east has returned with a new cluster id"),
             (Absence { running: Some(&reverse), ..moved }, "Strait is bringing east up to date"),

@@ -95,15 +95,13 @@ impl Admission {
 
     /// Returns what the operation does with unsent records.
     pub fn admit(self, operation: &Operation) -> Result<Unsent, Refusal> {
-        let Operation { kind, options, is_move, .. } = *operation;
-        // Existing scripts fail the readers of an aggregate cluster over, and must not be stopped in an emergency.
-        let may_move_copies = options.force || operation.is_emergency() && !is_move;
+        let Operation { kind, options, .. } = *operation;
         // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
         let is_allowed = |one: &Elsewhere| match one {
             Elsewhere { are_failing_back: true, .. } if !operation.is_emergency() => false,
             Elsewhere { are_arriving: true, .. } => operation.is_emergency(),
             Elsewhere { have_left: true, .. } => options.force && one.is_lost,
-            _ => may_move_copies,
+            _ => options.force,
         };
         if let Some(one) = self.elsewhere.into_iter().find(|one| !is_allowed(one)) {
             return Err(Refusal::SecondCluster(one));
@@ -126,9 +124,9 @@ impl Admission {
         }
         match (self.waiting_records, options.unsent) {
             (_, chosen) if kind != OperationKind::Promote => Ok(chosen),
-            (None, chosen) if is_move && chosen != Unsent::Replay => Err(Refusal::UnlistedRecords),
+            (None, chosen) if chosen != Unsent::Replay => Err(Refusal::UnlistedRecords),
             (None | Some(0), _) => Ok(Unsent::Ask),
-            (Some(records), Unsent::Ask) if is_move => Err(Refusal::UndecidedRecords(records)),
+            (Some(records), Unsent::Ask) => Err(Refusal::UndecidedRecords(records)),
             (Some(_), chosen) => Ok(chosen),
         }
     }
@@ -142,7 +140,7 @@ pub fn must_be_ready(operation: &Operation, runs_derived_way_back: bool) -> Opti
     match operation.kind {
         _ if operation.options.force || operation.is_emergency() => None,
         OperationKind::Promote | OperationKind::Failover => Some(Direction::Forward),
-        OperationKind::Failback if operation.is_move && runs_derived_way_back => Some(Direction::Back),
+        OperationKind::Failback if runs_derived_way_back => Some(Direction::Back),
         OperationKind::Failback | OperationKind::Reverse => None,
     }
 }
@@ -153,12 +151,8 @@ mod tests {
     use super::*;
     use crate::operation::Options;
 
-    fn by_old_command(kind: OperationKind) -> Operation {
+    fn begun(kind: OperationKind) -> Operation {
         Operation::new("east--west", kind, Options::default(), 0)
-    }
-
-    fn by_move(kind: OperationKind) -> Operation {
-        Operation { is_move: true, ..by_old_command(kind) }
     }
 
     fn with(mut operation: Operation, change: fn(&mut Options)) -> Operation {
@@ -177,12 +171,11 @@ mod tests {
     #[test]
     fn force_opens_a_second_cluster_only_if_the_active_one_is_lost() {
         for (have_left, is_lost, operation, is_admitted) in [
-            (true, false, forced(by_move(Promote)), false),
-            (true, true, by_old_command(Failover), false),
-            (true, true, forced(by_move(Failover)), true),
-            (false, false, by_move(Failover), false),
-            (false, false, by_old_command(Failover), true),
-            (false, false, forced(by_move(Promote)), true),
+            (true, false, forced(begun(Promote)), false),
+            (true, true, begun(Failover), false),
+            (true, true, forced(begun(Failover)), true),
+            (false, false, begun(Failover), false),
+            (false, false, forced(begun(Promote)), true),
         ] {
             let one = Elsewhere { have_left, is_lost, ..Elsewhere::default() };
             let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
@@ -194,14 +187,14 @@ mod tests {
     fn only_an_operation_that_copies_back_needs_a_way_back() {
         let unfit = Admission::new(WayBack::Unfit { reason: String::new() }, false);
         let ring = Admission { circling_topic: Some("orders".to_owned()), ..plain() };
-        let single = Operation { topics: ["orders".to_owned()].into(), ..by_move(Failover) };
+        let single = Operation { topics: ["orders".to_owned()].into(), ..begun(Failover) };
         for (admission, operation, expected) in [
-            (&unfit, by_move(Failback), Some(Refusal::UnfitWayBack { reason: String::new() })),
-            (&unfit, with(by_move(Promote), |options| options.reverse = false), None),
-            (&unfit, by_move(Failover), None),
+            (&unfit, begun(Failback), Some(Refusal::UnfitWayBack { reason: String::new() })),
+            (&unfit, with(begun(Promote), |options| options.reverse = false), None),
+            (&unfit, begun(Failover), None),
             (&unfit, single, Some(Refusal::ConfiguredWayBack)),
-            (&ring, by_move(Promote), Some(Refusal::Ring { topic: "orders".to_owned() })),
-            (&ring, by_move(Failback), None),
+            (&ring, begun(Promote), Some(Refusal::Ring { topic: "orders".to_owned() })),
+            (&ring, begun(Failback), None),
         ] {
             assert_eq!(admission.clone().admit(&operation).err(), expected, "{operation:?}");
         }
@@ -211,7 +204,7 @@ mod tests {
     fn not_even_force_splits_the_clients_of_a_gateway() {
         let admission = Admission { gateway_topic: Some("orders".to_owned()), ..plain() };
         for kind in [Promote, Failover, Failback] {
-            let single = Operation { topics: ["orders".to_owned()].into(), ..forced(by_move(kind)) };
+            let single = Operation { topics: ["orders".to_owned()].into(), ..forced(begun(kind)) };
             assert_eq!(
                 admission.clone().admit(&single),
                 Err(Refusal::SplitsGateway { topic: "orders".to_owned() })
@@ -221,14 +214,13 @@ mod tests {
 
     #[test]
     fn a_move_asks_about_the_records_that_wait_at_its_target() {
-        let dropping = with(by_move(Promote), |options| options.unsent = Unsent::Drop);
+        let dropping = with(begun(Promote), |options| options.unsent = Unsent::Drop);
         for (waiting_records, operation, expected) in [
-            (Some(3), by_move(Promote), Err(Refusal::UndecidedRecords(3))),
-            (Some(3), by_old_command(Promote), Ok(Unsent::Ask)),
+            (Some(3), begun(Promote), Err(Refusal::UndecidedRecords(3))),
             (Some(3), dropping.clone(), Ok(Unsent::Drop)),
             (Some(0), dropping.clone(), Ok(Unsent::Ask)),
             (None, dropping, Err(Refusal::UnlistedRecords)),
-            (None, with(by_move(Promote), |options| options.unsent = Unsent::Replay), Ok(Unsent::Ask)),
+            (None, with(begun(Promote), |options| options.unsent = Unsent::Replay), Ok(Unsent::Ask)),
         ] {
             assert_eq!(Admission { waiting_records, ..plain() }.admit(&operation), expected, "{operation:?}");
         }
@@ -237,13 +229,12 @@ mod tests {
     #[test]
     fn a_planned_move_needs_the_readiness_of_the_flow_that_copies_towards_its_destination() {
         for (operation, runs_derived_way_back, expected) in [
-            (by_move(Promote), false, Some(Direction::Forward)),
-            (forced(by_move(Promote)), false, None),
-            (by_move(Failover), false, None),
-            (Operation { is_drill: true, ..by_old_command(Failover) }, false, Some(Direction::Forward)),
-            (by_move(Failback), true, Some(Direction::Back)),
-            (by_move(Failback), false, None),
-            (by_old_command(Failback), true, None),
+            (begun(Promote), false, Some(Direction::Forward)),
+            (forced(begun(Promote)), false, None),
+            (begun(Failover), false, None),
+            (Operation { is_drill: true, ..begun(Failover) }, false, Some(Direction::Forward)),
+            (begun(Failback), true, Some(Direction::Back)),
+            (begun(Failback), false, None),
         ] {
             assert_eq!(must_be_ready(&operation, runs_derived_way_back), expected, "{operation:?}");
         }
@@ -252,8 +243,7 @@ mod tests {
     #[test]
     fn no_planned_move_begins_while_a_failback_takes_the_same_clients_elsewhere() {
         let one = Elsewhere { are_failing_back: true, is_lost: true, ..Elsewhere::default() };
-        for (operation, is_admitted) in [(forced(by_move(Promote)), false), (forced(by_move(Failover)), true)]
-        {
+        for (operation, is_admitted) in [(forced(begun(Promote)), false), (forced(begun(Failover)), true)] {
             let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
             assert_eq!(verdict.is_ok(), is_admitted, "{operation:?}");
         }
@@ -262,7 +252,7 @@ mod tests {
     #[test]
     fn only_a_failover_begins_while_clients_are_still_arriving() {
         let one = Elsewhere { are_arriving: true, ..Elsewhere::default() };
-        for (operation, is_admitted) in [(forced(by_move(Promote)), false), (by_move(Failover), true)] {
+        for (operation, is_admitted) in [(forced(begun(Promote)), false), (begun(Failover), true)] {
             let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
             assert_eq!(verdict.is_ok(), is_admitted, "{operation:?}");
         }

@@ -34,13 +34,15 @@ impl Duty {
         record: &ActiveRecord,
         mut earlier: impl Iterator<Item = Operation>,
     ) -> Option<Operation> {
-        let is_move =
+        let has_moved_clients =
             |one: &Operation| one.state == OperationState::Done && one.kind != OperationKind::Reverse;
-        if Self::of(&last).is_some() || is_move(&last) {
+        if Self::of(&last).is_some() || has_moved_clients(&last) {
             return Some(last).filter(|last| last.id == record.operation);
         }
         // A reverse opens nothing. Neither does a failback that was aborted, or that awaits its approval.
-        earlier.find(is_move).filter(|moved| moved.kind.leaves() == Side::Source && record.is_away())
+        earlier
+            .find(has_moved_clients)
+            .filter(|moved| moved.kind.leaves() == Side::Source && record.is_away())
     }
 
     /// The part that is still to be done, and can be done now.
@@ -85,7 +87,7 @@ impl CopyBack {
             }
             _ => false,
         };
-        is_needed && last.is_move && last.options.reverse
+        is_needed && last.options.reverse
     }
 }
 
@@ -100,7 +102,7 @@ mod tests {
         let mut operation = Operation::new("east--west", kind, Options::default(), 0);
         operation.begin(given_up, 0);
         operation.give_up(String::new(), 0);
-        Operation { state, is_move: true, ended_at_ms: Some(0), ..operation }
+        Operation { state, ended_at_ms: Some(0), ..operation }
     }
 
     #[test]
@@ -176,7 +178,8 @@ mod tests {
         ] {
             let last = ended(kind, state, Step::Check);
             assert_eq!(copy_back.is_due(&last, now_ms), expected, "{kind:?} {state:?} {copy_back:?}");
-            assert!(!copy_back.is_due(&Operation { is_move: false, ..last }, now_ms));
+            let declined = Operation { options: Options { reverse: false, ..last.options }, ..last };
+            assert!(!copy_back.is_due(&declined, now_ms));
         }
     }
 }

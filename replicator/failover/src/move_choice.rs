@@ -21,6 +21,8 @@ pub enum Origin {
 pub enum Objection {
     /// The user has not accepted that the destination lacks the origin's last records.
     Loss,
+    /// The user has asked for a planned move, which cannot bring these records either.
+    LostOrigin,
     /// Topics that have failed over to the destination have no copy yet.
     NotCopiedBack,
     /// Clients are at the destination, and the cluster that needs a copy does not answer.
@@ -71,11 +73,14 @@ impl Situation<'_> {
         })
     }
 
-    /// What keeps the chosen operation from beginning. A failback counts the unsent records itself, and so stops later if their
-    /// number is not known here.
+    /// What keeps an operation from beginning, whether Strait has chosen it or a user has named it. A failback counts the unsent
+    /// records itself, and so stops later if their number is not known here.
     pub fn objection_to(&self, kind: OperationKind) -> Option<Objection> {
         match kind {
             OperationKind::Failover => (!self.accepts_loss).then_some(Objection::Loss),
+            OperationKind::Promote | OperationKind::Failback if self.origin != Origin::Intact => {
+                Some(Objection::LostOrigin)
+            }
             // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
             OperationKind::Promote => (self.has_failed_over_topics && !self.is_destination_copied)
                 .then_some(Objection::NotCopiedBack),
@@ -145,6 +150,8 @@ mod tests {
         for (situation, kind, expected) in [
             (down, Failover, Some(Objection::Loss)),
             (Situation { accepts_loss: true, ..down }, Failover, None),
+            (down, Promote, Some(Objection::LostOrigin)),
+            (Situation { origin: Origin::Emptied, ..down }, Failback, Some(Objection::LostOrigin)),
             (down, Reverse, Some(Objection::CannotCopyBack)),
             (Situation { origin: Origin::Replaced, ..down }, Reverse, None),
             (Situation { origin: Origin::Emptied, ..down }, Reverse, None),

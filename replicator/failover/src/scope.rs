@@ -102,7 +102,7 @@ impl<'a> Scope<'a> {
             [] if is_return && !at_target.is_open_ended() => at_target.names().clone(),
             [] => BTreeSet::new(),
             _ if self.is_derived => return Err(WrongTopics::InDerivedFlow),
-            _ if is_target_outdated && operation.is_move && operation.is_emergency() => {
+            _ if is_target_outdated && operation.is_emergency() => {
                 return Err(WrongTopics::TargetOutdated);
             }
             _ if operation.kind == OperationKind::Reverse => return Err(WrongTopics::InReverse),
@@ -165,7 +165,7 @@ mod tests {
     }
 
     fn begun(kind: OperationKind) -> Operation {
-        Operation { is_move: true, ..Operation::new("east--west", kind, Options::default(), 1) }
+        Operation::new("east--west", kind, Options::default(), 1)
     }
 
     #[test]

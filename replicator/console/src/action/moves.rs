@@ -60,7 +60,7 @@ pub(crate) fn forced_failovers(pair: &Pair<'_>) -> Vec<Action> {
     let action = |to: &str| {
         let from = pair.other(to);
         let effect = format!(
-            "Moves clients to {} at once, even if {from} still answers. You have to start the copy back to {from} yourself.",
+            "Moves clients to {} at once, even if {from} still answers. Strait then brings {from} up to date.",
             pair.address(to)
         );
         let (flow, verb) = (format!("{from}--{to}"), format!("Force a failover to {to}"));

@@ -104,7 +104,6 @@ async fn run_drill(
         options: options.unwrap_or_default(),
         topics: Vec::new(),
         is_drill: true,
-        is_move: false,
         author: how.author,
     };
     begin_asked(&sources.failover.operations, &flow, asked, how.dry_run).await

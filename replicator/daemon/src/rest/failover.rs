@@ -72,8 +72,7 @@ async fn begin(
     Asked(how): Asked,
     OperationRequest { options, topics }: OperationRequest,
 ) -> Result<Response, Problem> {
-    let asked =
-        operations::Asked { kind, options, topics, is_drill: false, is_move: false, author: how.author };
+    let asked = operations::Asked { kind, options, topics, is_drill: false, author: how.author };
     begin_asked(operations, flow, asked, how.dry_run).await
 }
 
@@ -84,7 +83,7 @@ pub(super) async fn begin_asked(
     dry_run: bool,
 ) -> Result<Response, Problem> {
     if dry_run {
-        let plan = operations.plan(flow, &asked).await.map_err(|error| refused(&error))?;
+        let plan = operations.plan(flow, asked).await.map_err(|error| refused(&error))?;
         return Ok(Json(plan).into_response());
     }
     operations.request(flow, asked).await.map(accepted).map_err(|error| refused(&error))
@@ -152,7 +151,7 @@ async fn move_clients(
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Another operation runs, clients have moved already, or the flow is not ready."),
+        (status = 409, description = "Another operation runs, clients have moved already, the source is lost, or the move needs `unsent` or `force`."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]
@@ -168,7 +167,7 @@ async fn promote(
 /// Moves clients to the target without the source
 ///
 /// The flow stops, groups get the newest offsets that are known, and the target is opened. A failover supersedes any operation that has not
-/// ended. Once the source is back, `reverse` reports what was lost.
+/// ended. As soon as the source answers, Strait runs a reverse, which reports what was lost. To run it yourself, set `reverse` to false.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/failover", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
@@ -200,7 +199,7 @@ async fn failover(
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Another operation runs, or clients have not moved."),
+        (status = 409, description = "Another operation runs, clients have not moved, or the source does not answer."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]
@@ -224,7 +223,7 @@ async fn reverse(
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Another operation runs, or clients have not moved."),
+        (status = 409, description = "Another operation runs, clients have not moved, the target is lost, or the move needs `unsent` or `force`."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]

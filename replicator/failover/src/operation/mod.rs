@@ -106,7 +106,7 @@ pub struct Options {
     pub step_timeout_ms: u64,
     /// Applies to the records that a failover has left at the cluster to which clients move.
     pub unsent: Unsent,
-    /// Copies in the other direction afterwards.
+    /// Copies in the other direction afterwards. After a failover, that begins as soon as the source answers.
     pub reverse: bool,
 }
 

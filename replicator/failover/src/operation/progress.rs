@@ -83,9 +83,9 @@ pub struct Operation {
     /// It has the additional steps of a drill, and a drill's report.
     #[serde(default)]
     pub is_drill: bool,
-    /// `strait move` has chosen it. A cluster that it leaves behind is then brought up to date without another command.
+    /// This failover was requested although its source answered, so an approval does not require that source to be down.
     #[serde(default)]
-    pub is_move: bool,
+    pub source_answered: bool,
     /// It takes the clients of a gateway along, and has the steps for that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_gateways: bool,
@@ -154,7 +154,7 @@ impl Operation {
             already_returned: None,
             supersedes: None,
             is_drill: false,
-            is_move: false,
+            source_answered: false,
             has_gateways: false,
             requested_by: String::new(),
             reason: String::new(),

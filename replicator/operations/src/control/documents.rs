@@ -29,12 +29,19 @@ pub(super) type Remembered = BTreeMap<(String, String), Box<dyn Any + Send>>;
 /// The name of a document, and the type of its content. A name that ends with `/` stands for a series of documents with ids.
 pub(crate) struct Document<T> {
     name: Cow<'static, str>,
+    /// Brings the stored text into the present form.
+    convert: fn(String) -> String,
     content: PhantomData<fn() -> T>,
 }
 
 impl<T> Document<T> {
     pub(crate) const fn new(name: &'static str) -> Self {
-        Self { name: Cow::Borrowed(name), content: PhantomData }
+        Self::converted(name, std::convert::identity)
+    }
+
+    /// A document that earlier releases stored in another form.
+    pub(super) const fn converted(name: &'static str, convert: fn(String) -> String) -> Self {
+        Self { name: Cow::Borrowed(name), convert, content: PhantomData }
     }
 
     /// The name of the record with which the document begins.
@@ -44,7 +51,7 @@ impl<T> Document<T> {
 
     /// One document of a series.
     pub(crate) fn with_id(&self, id: impl Display) -> Self {
-        Self { name: format!("{}{id}", self.name).into(), content: PhantomData }
+        Self { name: format!("{}{id}", self.name).into(), convert: self.convert, content: PhantomData }
     }
 }
 
@@ -56,7 +63,7 @@ impl<T: DeserializeOwned> Document<T> {
     ) -> Result<Option<T>, DamagedDocument> {
         // The `#` leaves out the documents whose names only begin with this one.
         let text = joined(settings, &format!("{}#", self.name)).remove(&*self.name);
-        text.map(|text| parse_document(owner, &self.name, &text)).transpose()
+        text.map(|text| parse_document(owner, &self.name, &(self.convert)(text))).transpose()
     }
 
     /// The documents of a series by their ids.
@@ -68,7 +75,10 @@ impl<T: DeserializeOwned> Document<T> {
         let texts = joined(settings, &self.name).into_iter();
         texts
             .filter_map(|(name, text)| {
-                Some((name.strip_prefix(&*self.name)?.to_owned(), parse_document(owner, &name, &text)))
+                Some((
+                    name.strip_prefix(&*self.name)?.to_owned(),
+                    parse_document(owner, &name, &(self.convert)(text)),
+                ))
             })
             .collect()
     }

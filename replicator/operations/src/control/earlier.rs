@@ -3,6 +3,7 @@
 //! A move paused its flow, added the moved topics to `topics_exclude`, and created the way back like a user's flow. Only a reason, which
 //! is free text, tells such a change from a user's. So these changes stay in force as they are, until the next move replaces them.
 
+use serde_json::Value;
 use strait_failover::role::is_reason_of_operation;
 use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_core::state_record::Setting;
@@ -13,6 +14,23 @@ use super::documents::Document;
 
 /// Marks a created flow as a way back.
 const DERIVED: &Document<bool> = &Document::new("derived");
+
+/// Up to 0.4.0, only an operation with `is_move` began a reverse automatically, whatever its options said. The operator of any other one
+/// expects to run the reverse by hand, so an upgrade must not start it. Nor did the approval of such a failover ask about its source.
+pub(super) fn operation(text: String) -> String {
+    let Ok(Value::Object(mut stored)) = serde_json::from_str(&text) else { return text };
+    if stored.contains_key("source_answered") || stored.get("is_move") == Some(&Value::Bool(true)) {
+        return text;
+    }
+    let is = |kind: &str| stored.get("kind").is_some_and(|stored| stored == kind);
+    let (is_promote, is_failover) = (is("promote"), is("failover"));
+    // In a promote, that option decides about a step.
+    if let Some(Value::Object(options)) = stored.get_mut("options").filter(|_| !is_promote) {
+        options.insert("reverse".to_owned(), false.into());
+    }
+    stored.insert("source_answered".to_owned(), is_failover.into());
+    Value::Object(stored).to_string()
+}
 
 impl Control {
     /// Whether a flow is a way back that no role defines.
@@ -58,10 +76,36 @@ fn besides_moved(change: &Setting) -> Option<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use strait_failover::operation::OperationKind::{Failback, Failover, Promote};
+    use strait_failover::operation::{Operation, Options};
+
     use super::*;
 
     fn setting(value: &str, reason: &str) -> Setting {
         Setting { value: value.to_owned(), reason: reason.to_owned(), ..Setting::default() }
+    }
+
+    #[test]
+    fn an_upgrade_starts_no_reverse_that_was_not_going_to_start() {
+        // The kind, the option `reverse` and the mark that was stored; then that option and `source_answered` as they are read.
+        for (kind, reverse, mark, expected) in [
+            (Failover, true, None, (false, true)),
+            (Failover, true, Some(("is_move", false)), (false, true)),
+            (Failover, true, Some(("is_move", true)), (true, false)),
+            (Failover, false, Some(("is_move", true)), (false, false)),
+            (Failover, true, Some(("source_answered", false)), (true, false)),
+            (Failback, true, Some(("is_move", false)), (false, false)),
+            (Promote, true, None, (true, false)),
+        ] {
+            let mut stored =
+                json!(Operation::new("a--b", kind, Options { reverse, ..Options::default() }, 1));
+            let fields = stored.as_object_mut().expect("an object");
+            fields.remove("source_answered");
+            fields.extend(mark.map(|(name, value)| (name.to_owned(), json!(value))));
+            let read: Operation = serde_json::from_str(&operation(stored.to_string())).expect("an operation");
+            assert_eq!((read.options.reverse, read.source_answered), expected, "{stored}");
+        }
     }
 
     #[test]

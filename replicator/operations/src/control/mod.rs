@@ -73,7 +73,7 @@ pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::DeletedTopic;
 pub(crate) use remote_topics::advice_if_move_is_stuck;
-pub(crate) use roles::{ACTIVE, OPERATION};
+pub(crate) use roles::{ACTIVE, OPERATION, WAITING};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 use strait_failover::operation::Operation;

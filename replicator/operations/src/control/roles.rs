@@ -14,7 +14,10 @@ use super::documents::Document;
 use super::{Control, ControlError, Known, earlier};
 
 /// The newest operation of a flow.
-pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
+pub(crate) const OPERATION: &Document<Operation> = &Document::converted("operation", earlier::operation);
+/// A failover that awaits its approval while another operation runs.
+pub(crate) const WAITING: &Document<Operation> =
+    &Document::converted("operation-waiting", earlier::operation);
 /// It belongs to the pair of clusters.
 pub(crate) const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 /// These belong to the pair of clusters, and have the ids of their flows.

@@ -150,7 +150,7 @@ use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
 use super::{FailoverContext, GatewayStatus};
-use crate::control::{ControlError, Document, OPERATION};
+use crate::control::{ControlError, OPERATION, WAITING};
 pub use active::ActiveSide;
 use lease::Candidates;
 pub use moves::AskedMove;
@@ -162,8 +162,6 @@ use source_growth::SourceGrowth;
 use stray_writes::StrayWrites;
 use way_back_coverage::WayBackCoverage;
 
-/// A failover that waits for its approval while another operation is still running.
-const WAITING: &Document<Operation> = &Document::new("operation-waiting");
 /// Between looks at the operations of other daemons.
 const INTERVAL: Duration = Duration::from_millis(250);
 

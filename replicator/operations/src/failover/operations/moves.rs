@@ -1,4 +1,5 @@
-//! `strait move`: finds the operation that takes clients to a cluster, and copies back to the other cluster when that one returns.
+//! Finds the operation that takes clients to a cluster, and copies back to the other cluster when that one returns. A request may name
+//! the operation itself, and must then pass the same checks.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tracing::info;
 
 use super::outcome::NotDone;
 use super::progress::Leg;
-use super::request::Occasion;
+use super::request::{Chosen, Occasion};
 use super::steps::{LISTING_LIMIT, Steps};
 use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
@@ -22,7 +23,7 @@ use crate::control::Author;
 use crate::failover::reports::REPORT;
 use crate::wait::Wait;
 
-/// How long a move waits for a reverse that Strait has begun automatically.
+/// How long a move waits for a reverse, which Strait may have begun automatically.
 const REVERSE_LIMIT: Duration = Duration::from_secs(10);
 /// How long a returned cluster is searched for damage outside an operation.
 const COMPARISON_LIMIT: Duration = Duration::from_secs(15);
@@ -38,53 +39,67 @@ pub struct AskedMove {
     pub author: Author,
 }
 
-/// The operation for a move.
-struct Chosen {
-    flow: String,
-    asked: Asked,
-    /// A decision that the user has yet to make.
-    refusal: Option<OperationError>,
-}
-
 impl FailoverOperations {
     /// Begins a move between the clusters of a flow, or stores it until somebody approves it.
     pub async fn request_move(&self, flow: &str, asked: AskedMove) -> Result<Operation, OperationError> {
         match Box::pin(self.choose(flow, asked)).await? {
-            Chosen { refusal: Some(refusal), .. } => Err(refusal),
-            Chosen { flow, asked, .. } => self.request(&flow, asked).await,
+            Chosen { objection: Some(objection), .. } => Err(OperationError::Undecided(objection)),
+            chosen => self.request_chosen(chosen).await,
         }
     }
 
     /// Says what a move would do, and changes nothing.
     pub async fn plan_move(&self, flow: &str, asked: AskedMove) -> Result<Plan, OperationError> {
-        let Chosen { flow, asked, refusal } = Box::pin(self.choose(flow, asked)).await?;
-        let plan = self.plan(&flow, &asked).await?;
-        Ok(Plan { refused: plan.refused.or(refusal.map(|refusal| refusal.to_string())), ..plan })
+        self.plan_chosen(&Box::pin(self.choose(flow, asked)).await?).await
     }
 
-    /// Fails unless a move to the same cluster would still choose this operation of `flow`, and has no objection to it.
-    pub(super) async fn check_same_choice(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
-        let (Flow { source, target, .. }, Asked { kind, options, topics, author, .. }) =
-            (self.flow(flow)?, asked.clone());
-        let (from, to) = if kind == OperationKind::Failback { (target, source) } else { (source, target) };
-        let again = AskedMove { to, accepts_loss: kind == OperationKind::Failover, options, topics, author };
-        let chosen = Box::pin(self.choose(flow, again)).await?;
-        if chosen.flow == flow && chosen.asked.kind == kind {
-            return chosen.refusal.map_or(Ok(()), Err);
-        }
-        Err(match (kind, chosen.asked.kind, chosen.refusal) {
-            (_, OperationKind::Failover, Some(loss)) => loss,
-            (OperationKind::Failover, OperationKind::Promote | OperationKind::Failback, _) => {
-                OperationError::Undecided(format!(
-                    "{from} answers again, so a planned move would lose nothing"
-                ))
+    /// As [`Self::request_move`], for a request that names the operation.
+    pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
+        self.request_chosen(Box::pin(self.preset(flow, asked)).await?).await
+    }
+
+    /// As [`Self::plan_move`], for a request that names the operation.
+    pub async fn plan(&self, flow: &str, asked: Asked) -> Result<Plan, OperationError> {
+        self.plan_chosen(&Box::pin(self.preset(flow, asked)).await?).await
+    }
+
+    /// Fails if there is an objection to a waiting operation now, or if the lost source of a failover has returned.
+    pub(super) async fn check_same_situation(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
+        let inbound = asked.inbound(self.flow_for(flow, asked).await?.0);
+        let objection = match Box::pin(self.examine(&inbound, asked)).await? {
+            (Origin::Intact, _) if asked.kind == OperationKind::Failover => {
+                Some(format!("{} answers again, so a planned move would lose nothing", inbound.source))
             }
-            (_, other, _) => OperationError::Undecided(format!(
-                "the move would now be a {} of {}",
-                other.as_str(),
-                chosen.flow
-            )),
-        })
+            (_, objection) => objection,
+        };
+        objection.map_or(Ok(()), |objection| Err(OperationError::Undecided(objection)))
+    }
+
+    async fn preset(&self, flow: &str, asked: Asked) -> Result<Chosen, OperationError> {
+        asked.check_options()?;
+        let inbound = asked.inbound(self.flow_for(flow, &asked).await?.0);
+        // Whoever names a failover has accepted its loss, and must not wait for the source.
+        let (objection, source_answers) = match asked.kind {
+            OperationKind::Failover => (None, !self.context.is_away(&inbound.source)),
+            _ => (self.examine(&inbound, &asked).await?.1, false),
+        };
+        Ok(Chosen { flow: flow.to_owned(), asked, objection, source_answers })
+    }
+
+    /// The state of the cluster that the `inbound` flow leaves, and the objection to an operation along that flow.
+    async fn examine(
+        &self,
+        inbound: &Flow,
+        asked: &Asked,
+    ) -> Result<(Origin, Option<String>), OperationError> {
+        let accepts_loss = asked.kind == OperationKind::Failover;
+        let (origin, record) = self.look_at(inbound, &asked.topics, accepts_loss).await?;
+        let situation = Situation {
+            origin,
+            accepts_loss,
+            ..self.situation(inbound, record.as_ref(), &asked.topics, asked.options.unsent)
+        };
+        Ok((origin, situation.objection_to(asked.kind).map(|one| self.explain(one, origin, inbound))))
     }
 
     async fn choose(&self, flow: &str, asked: AskedMove) -> Result<Chosen, OperationError> {
@@ -98,66 +113,94 @@ impl FailoverOperations {
                 return Err(OperationError::Option { key: "to", value: to, allowed });
             }
         };
-        let (context, from, outbound) = (&self.context, &inbound.source, inbound.reversed().id());
-        context.control.read_documents_at(&to, flow).await?;
-        let is_origin_up = self.is_readable(from, flow, accepts_loss).await?;
-        if is_origin_up {
-            drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
-        }
-        let record = self.as_seen_by(&topics, context.active_record(&inbound).ok().flatten());
-        let have_never_left = context.applied_flow(&inbound.id()).is_none()
-            && context.active_record(&inbound.reversed()) == Ok(None);
-        let origin = match is_origin_up {
-            true => self.inspect_origin(&inbound, record.as_ref()).await,
-            false => Origin::Unreachable,
-        };
-        let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
+        let (origin, record) = self.look_at(&inbound, &topics, accepts_loss).await?;
         let situation = Situation {
-            record: record.as_ref(),
-            have_never_left,
             origin,
-            is_operation_running: self.running_of(&inbound).is_some(),
-            is_destination_copied: self.is_copied_back(&inbound),
-            is_at_rest: (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
-                && self.is_copied_back(&inbound.reversed()),
-            has_failed_over_topics: leaving.has_unsent && leaving.split().is_some(),
-            undecided_records: role.unsent_records.filter(|_| options.unsent == Unsent::Ask).and_then(
-                |all| {
-                    if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, &topics) }
-                },
-            ),
             accepts_loss,
+            ..self.situation(&inbound, record.as_ref(), &topics, options.unsent)
         };
         let kind = situation.operation_to(&to).ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
         if let Some(Operation { flow, kind, .. }) = self
             .running_of(&inbound)
-            .filter(|_| kind == OperationKind::Promote && context.applied_flow(&inbound.id()).is_none())
+            .filter(|_| kind == OperationKind::Promote && self.context.applied_flow(&inbound.id()).is_none())
         {
             return Err(OperationError::Running { flow, kind });
         }
-        let flow = if kind == OperationKind::Failback { outbound } else { inbound.id() };
-        let refusal = situation.objection_to(kind).map(|one| self.explain(one, situation.origin, &inbound));
-        let asked = Asked { kind, options, topics, is_drill: false, is_move: true, author };
-        Ok(Chosen { flow, asked, refusal: refusal.map(OperationError::Undecided) })
+        Ok(Chosen {
+            flow: if kind == OperationKind::Failback { inbound.reversed().id() } else { inbound.id() },
+            asked: Asked { kind, options, topics, is_drill: false, author },
+            objection: situation.objection_to(kind).map(|one| self.explain(one, origin, &inbound)),
+            source_answers: false,
+        })
+    }
+
+    /// Reads both clusters before a move along the `inbound` flow. Returns the state of its source, and the pair's record.
+    async fn look_at(
+        &self,
+        inbound: &Flow,
+        topics: &[String],
+        accepts_loss: bool,
+    ) -> Result<(Origin, Option<ActiveRecord>), OperationError> {
+        self.context.control.read_documents_at(&inbound.target, &inbound.id()).await?;
+        let is_origin_up = self.is_readable(&inbound.source, &inbound.id(), accepts_loss).await?;
+        if is_origin_up {
+            drop(timeout(REVERSE_LIMIT, self.await_reverse(inbound)).await);
+        }
+        let record = self.as_seen_by(topics, self.context.active_record(inbound).ok().flatten());
+        let origin = match is_origin_up {
+            true => self.inspect_origin(inbound, record.as_ref()).await,
+            false => Origin::Unreachable,
+        };
+        Ok((origin, record))
+    }
+
+    /// What the stored records say about a move along the `inbound` flow.
+    fn situation<'a>(
+        &self,
+        inbound: &Flow,
+        record: Option<&'a ActiveRecord>,
+        topics: &[String],
+        unsent: Unsent,
+    ) -> Situation<'a> {
+        let (context, outbound) = (&self.context, inbound.reversed().id());
+        let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
+        Situation {
+            record,
+            have_never_left: context.applied_flow(&inbound.id()).is_none()
+                && context.active_record(&inbound.reversed()) == Ok(None),
+            is_operation_running: self.running_of(inbound).is_some(),
+            is_destination_copied: self.is_copied_back(inbound),
+            is_at_rest: (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
+                && self.is_copied_back(&inbound.reversed()),
+            has_failed_over_topics: leaving.has_unsent && leaving.split().is_some(),
+            undecided_records: role.unsent_records.filter(|_| unsent == Unsent::Ask).and_then(|all| {
+                if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, topics) }
+            }),
+            ..Situation::default()
+        }
     }
 
     /// Words the objection to a move along the `inbound` flow.
     fn explain(&self, objection: Objection, origin: Origin, inbound: &Flow) -> String {
         let (flow, from, to) = (inbound.id(), &inbound.source, &inbound.target);
+        let remedy = match objection {
+            Objection::LostOrigin => format!("run `strait move --to {to} --accept-loss`"),
+            _ => "add --accept-loss".to_owned(),
+        };
         match (objection, origin) {
-            (Objection::Loss, Origin::Replaced) => format!(
+            (Objection::Loss | Objection::LostOrigin, Origin::Replaced) => format!(
                 "{from} has a new cluster id, so {to} would lack the records of the earlier cluster that Strait had not yet copied, and all \
-                 records of the new one. Check the address of {from}. To move anyway, add --accept-loss"
+                 records of the new one. Check the address of {from}. To move anyway, {remedy}"
             ),
-            (Objection::Loss, Origin::Emptied) => format!(
+            (Objection::Loss | Objection::LostOrigin, Origin::Emptied) => format!(
                 "{from} shows Strait no records, so it has lost its data or Strait's permissions. {to} would lack the records that \
-                 Strait had not yet copied. To move anyway, add --accept-loss"
+                 Strait had not yet copied. To move anyway, {remedy}"
             ),
-            (Objection::Loss, _) => format!(
+            (Objection::Loss | Objection::LostOrigin, _) => format!(
                 "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \
-                 (estimate: {}). To move anyway, add --accept-loss",
+                 (estimate: {}). To move anyway, {remedy}",
                 self.estimated_loss(&flow)
             ),
             (Objection::NotCopiedBack, _) => format!(
@@ -228,9 +271,9 @@ impl FailoverOperations {
         matches!(timeout(steps.scale().apply(LISTING_LIMIT), emptied).await, Ok(Ok(true)))
     }
 
-    async fn await_own_reverse(&self, flow: &Flow) {
-        let is_own_reverse = |running: Operation| running.is_move && running.kind == OperationKind::Reverse;
-        Wait::every(INTERVAL).until(|| !self.running_of(flow).is_some_and(is_own_reverse)).await;
+    async fn await_reverse(&self, flow: &Flow) {
+        let is_reverse = |running: Operation| running.kind == OperationKind::Reverse;
+        Wait::every(INTERVAL).until(|| !self.running_of(flow).is_some_and(is_reverse)).await;
     }
 
     /// The last operation, if it is an unplanned move that has left the flow's source behind.
@@ -265,14 +308,8 @@ impl FailoverOperations {
         }
         let author = Author { name: "strait".to_owned(), reason: format!("{} has returned", flow.source) };
         let options = Options { force: false, ..last.options };
-        let asked = Asked {
-            kind: OperationKind::Reverse,
-            options,
-            topics: Vec::new(),
-            is_drill: false,
-            is_move: true,
-            author,
-        };
+        let asked =
+            Asked { kind: OperationKind::Reverse, options, topics: Vec::new(), is_drill: false, author };
         let copied = self.copied_topics(flow).await.map_err(NotDone::not_yet)?;
         self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;
         // Another daemon may have been faster.

@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::deleted_topics;
-use super::request::{Asked, Occasion, OperationError};
+use super::request::{Chosen, Occasion, OperationError};
 use super::steps::{LISTING_LIMIT, Steps};
 use super::third_cluster::Surroundings;
 use super::waiting::{Waiting, last_count};
@@ -133,7 +133,8 @@ impl FailoverOperations {
     }
 
     /// Says what an operation would do, and changes nothing.
-    pub async fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
+    pub(super) async fn plan_chosen(&self, chosen: &Chosen) -> Result<Plan, OperationError> {
+        let Chosen { flow, asked, objection, source_answers } = chosen;
         let (known, _) = self.flow_for(flow, asked).await?;
         asked.check_options()?;
         let copied = self.copied_topics(&known).await?;
@@ -167,7 +168,7 @@ impl FailoverOperations {
             .map_err(OperationError::Target)?;
         let steps = Operation { has_gateways: self.takes_gateway_along(&known, &scoped), ..scoped.clone() }
             .planned_steps();
-        let is_move_back = asked.is_move && asked.kind == OperationKind::Failback;
+        let is_move_back = asked.kind == OperationKind::Failback;
         let readiness = self.readiness.latest(&if is_move_back { reverse.flow.id() } else { known.id() });
         let surroundings = Surroundings::of(self, &known, asked.kind);
         let mut warnings = Vec::from_iter(surroundings.doubts());
@@ -208,7 +209,7 @@ impl FailoverOperations {
                      neither {} nor {}, this operation opens a second cluster for that topic", known.source, known.target
                 ));
             }
-            if !self.context.is_away(&known.source) && !asked.is_move {
+            if *source_answers {
                 warnings.push(format!(
                     "{} still answers, so a planned move with `strait move {flow} --to {}` would lose nothing", known.source, known.target
                 ));
@@ -268,7 +269,7 @@ impl FailoverOperations {
             let topics = group
                 .partitions
                 .iter()
-                .map(|one| if reading == flow { &*one.topic } else { &*one.remote_topic });
+                .map(|one| if reading == *flow { &*one.topic } else { &*one.remote_topic });
             let is_at_target = |topic| afterwards.contains(topic);
             topics.clone().any(moves) && topics.clone().any(is_at_target) && !topics.clone().all(is_at_target)
         });
@@ -278,7 +279,7 @@ impl FailoverOperations {
             flow: flow.to_owned(),
             can_abort_before: steps.iter().copied().find(|step| step.is_final()),
             steps,
-            refused,
+            refused: refused.or_else(|| objection.clone()),
             topics: copied
                 .into_iter()
                 .filter(|(topic, _)| moves(topic))

@@ -23,8 +23,8 @@ use super::steps::Steps;
 use super::third_cluster::Surroundings;
 use super::waiting::last_finished;
 use super::waiting::{Waiting, undecided};
-use super::{FailoverOperations, WAITING, findings};
-use crate::control::{Author, ControlError, Document, How, OPERATION};
+use super::{FailoverOperations, findings};
+use crate::control::{Author, ControlError, Document, How, OPERATION, WAITING};
 use crate::failover::FailoverContext;
 use crate::failover::gateway::obstacle_to_move;
 use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
@@ -44,9 +44,17 @@ pub struct Asked {
     /// Patterns of the topics to move, by their names at the source; empty for all.
     pub topics: Vec<String>,
     pub is_drill: bool,
-    /// See [`Operation::is_move`].
-    pub is_move: bool,
     pub author: Author,
+}
+
+/// The operation for a move.
+pub(super) struct Chosen {
+    pub(super) flow: String,
+    pub(super) asked: Asked,
+    /// A decision that the user has yet to make.
+    pub(super) objection: Option<String>,
+    /// See [`Operation::source_answered`].
+    pub(super) source_answers: bool,
 }
 
 /// When the checks of an operation are made.
@@ -132,6 +140,11 @@ impl Asked {
         self.kind == OperationKind::Failover && !self.is_drill
     }
 
+    /// The direction in which clients are to move, or have moved before a reverse.
+    pub(super) fn inbound(&self, flow: Flow) -> Flow {
+        if self.kind == OperationKind::Failback { flow.reversed() } else { flow }
+    }
+
     pub(super) fn check_options(&self) -> Result<(), OperationError> {
         for (key, value) in
             [("quiet_ms", self.options.quiet_ms), ("step_timeout_ms", self.options.step_timeout_ms)]
@@ -186,10 +199,15 @@ impl Asked {
 
 impl FailoverOperations {
     /// Begins an operation, or stores it until somebody approves it.
-    pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
+    pub(super) async fn request_chosen(&self, chosen: Chosen) -> Result<Operation, OperationError> {
+        let Chosen { flow, asked, objection, source_answers } = &chosen;
         asked.check_options()?;
         let Checked { flow: known, derived, mut operation } =
-            Box::pin(self.check(flow, &asked, Occasion::Request)).await?;
+            Box::pin(self.check(flow, asked, Occasion::Request)).await?;
+        if let Some(objection) = objection {
+            return Err(OperationError::Undecided(objection.clone()));
+        }
+        operation.source_answered = *source_answers;
         if let Some(derived) = derived {
             operation.flow_ran = self.store_way_back(&known, derived).await?;
         }
@@ -237,8 +255,9 @@ impl FailoverOperations {
             // The request may have held that flow already.
             operation.flow_ran = self.store_way_back(&known, derived).await? || requested.flow_ran;
         }
-        let (Operation { id, started_at_ms, .. }, approved_by) = (requested, Some(author.clone()));
-        self.begin(&known, Operation { id, started_at_ms, approved_by, ..operation }).await
+        let (Operation { id, started_at_ms, source_answered, .. }, approved_by) =
+            (requested, Some(author.clone()));
+        self.begin(&known, Operation { id, started_at_ms, source_answered, approved_by, ..operation }).await
     }
 
     /// Makes all checks of a request, and changes nothing.
@@ -252,12 +271,11 @@ impl FailoverOperations {
 
     /// Repeats the request for an operation that awaits its approval. It must still lead to what the approver has seen.
     async fn check_again(&self, requested: &Operation) -> Result<Checked, OperationError> {
-        let Operation { kind, options, is_drill, is_move, .. } = *requested;
+        let Operation { kind, options, is_drill, .. } = *requested;
         let author = Author { name: requested.requested_by.clone(), reason: requested.reason.clone() };
-        let asked =
-            Asked { kind, options, topics: requested.topic_patterns.clone(), is_drill, is_move, author };
-        if is_move {
-            self.check_same_choice(&requested.flow, &asked).await?;
+        let asked = Asked { kind, options, topics: requested.topic_patterns.clone(), is_drill, author };
+        if !requested.source_answered {
+            self.check_same_situation(&requested.flow, &asked).await?;
         }
         let checked = self.check(&requested.flow, &asked, Occasion::Approval).await?;
         match checked.operation.moving() == requested.moving() {
@@ -468,7 +486,6 @@ impl FailoverOperations {
             requested_by: asked.author.name.clone(),
             reason: asked.author.reason.clone(),
             is_drill: asked.is_drill,
-            is_move: asked.is_move,
             has_gateways,
             // The flow does not copy the topics that have moved.
             flow_ran: ran(flow) && (scoped.moving() == TopicSet::ALL || is_outbound),

@@ -33,11 +33,8 @@ impl FailoverOperations {
         copied: &CopiedTopics,
     ) -> Result<Operation, OperationError> {
         let (id, opposite) = (flow.id(), self.context.applied_flow(&flow.reversed().id()));
-        let mut operation = Operation {
-            is_drill: asked.is_drill,
-            is_move: asked.is_move,
-            ..Operation::new(&id, asked.kind, asked.options, 0)
-        };
+        let mut operation =
+            Operation { is_drill: asked.is_drill, ..Operation::new(&id, asked.kind, asked.options, 0) };
         let (control, opposite_id) = (&self.context.control, flow.reversed().id());
         let (role, opposite_role) = (control.role(&id), control.role(&opposite_id));
         let mut scope = Scope::new(&asked.topics);
