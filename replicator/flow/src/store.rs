@@ -32,7 +32,7 @@ pub enum StoreError {
     Database(#[from] sled::Error),
     #[error("the local cache in cache_dir has an invalid record: {0}")]
     Record(#[from] StateRecordError),
-    #[error("the local cache in cache_dir is corrupt: its end marker has {found} bytes, expected 12 or 13")]
+    #[error("the local cache in cache_dir is corrupt: its end marker has {found} bytes, expected 13")]
     Progress { found: usize },
 }
 
@@ -224,11 +224,10 @@ fn encoded(progress: Progress) -> IVec {
     IVec::from([&numbers[..], &[u8::from(has_gap)]].concat())
 }
 
-/// A copy without the last byte has no gap.
 fn progress_of(tree: &Tree) -> Result<Option<Progress>, StoreError> {
     let Some(bytes) = tree.get(PROGRESS)? else { return Ok(None) };
     let has_gap = match bytes.get(12..) {
-        Some([]) | Some([0]) => false,
+        Some([0]) => false,
         Some([1]) => true,
         _ => return Err(StoreError::Progress { found: bytes.len() }),
     };

@@ -113,9 +113,7 @@ fn a_copy_knows_what_it_lacks() {
     assert_eq!(store.load(&topic(1)).expect("read").expect("a copy").1, with_gap);
     let tree = store.tree(&topic(1)).expect("a tree");
     let written = tree.get(PROGRESS).expect("read").expect("written");
-    tree.insert(PROGRESS, &written[..12]).expect("written");
-    assert_eq!(store.load(&topic(1)).expect("read").expect("a copy without a gap").1, at(10));
-    for wrong in [&written[..11], &[&written[..12], &[2]].concat(), &[&written[..], &[0]].concat()] {
+    for wrong in [&written[..12], &[&written[..12], &[2]].concat(), &[&written[..], &[0]].concat()] {
         tree.insert(PROGRESS, wrong).expect("written");
         assert!(matches!(store.load(&topic(1)), Err(StoreError::Progress { .. })), "{wrong:?}");
     }
