@@ -164,7 +164,7 @@ async fn until_stopped(
     supervisor.start_monitor()?;
     supervisor.start_failover(failover.clone())?;
     supervisor.start_missing()?;
-    let _resuming = AbortOnDrop(tokio::spawn(pause_ends::resume_when_due(control.clone(), failover.clone())));
+    let _resuming = AbortOnDrop(tokio::spawn(pause_ends::resume_when_due(control.clone())));
     let health =
         HealthSource { status: status.clone(), control: control.clone(), failover: failover.clone() };
     let _reporting = AbortOnDrop(tokio::spawn(report_shards(health.clone())));

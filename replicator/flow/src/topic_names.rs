@@ -1,5 +1,5 @@
 //! Names of our own topics on a target. They begin with `__`: every release of MirrorMaker 2 and of its clients leaves such
-//! topics out, whatever the policy and the separator. What an earlier Strait made keeps its name.
+//! topics out, whatever the policy and the separator.
 
 /// The topics of one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct TopicNames {
 /// What is made where nothing is.
 pub const CURRENT: TopicNames = TopicNames { state: "__strait_state", offset_map: "__strait_offset_map" };
 
-/// The names of the earliest versions. They are also used where a name must begin with a letter or a digit, as in Azure Event Hubs.
+/// These are used where a name must begin with a letter or a digit, as in Azure Event Hubs.
 pub const WITHOUT_UNDERSCORES: TopicNames =
     TopicNames { state: "strait-state.internal", offset_map: "strait-offset-map.internal" };
 

@@ -1,6 +1,7 @@
 //! The overrides of the configuration file, which are changes by REST: listing them, and `strait config reset`.
 
 use serde_json::json;
+use strait_failover::role::is_reason_of_operation;
 use strait_replicator::drift::Drift;
 
 use crate::command::daemon::answers::configuration::DriftRemoved;
@@ -53,7 +54,7 @@ pub(super) fn show(daemon: &DaemonArguments, format: Output, check: bool) -> Res
     output::tell(
         "To keep these changes, write them into the file with `strait config export FILE`. To drop them, run `strait config reset`.",
     );
-    if drift.overrides.iter().any(|one| daemon::is_reason_of_operation(&one.reason)) {
+    if drift.overrides.iter().any(|one| is_reason_of_operation(&one.reason)) {
         output::tell(
             "Some of them were made by a promote, failover, reverse or failback, as their reasons in `-o wide` show. Leave those as \
              they are. A reset is refused while a flow is failed over.",

@@ -175,10 +175,3 @@ pub(super) fn retain_rows(answer: &mut Value, rows: &str, mut kept: impl Iterato
         rows.retain(|_| kept.next() == Some(true));
     }
 }
-
-/// Whether a change was made by an operation, which begins the reason with its own kind.
-pub(crate) fn is_reason_of_operation(reason: &str) -> bool {
-    reason
-        .split_once(':')
-        .is_some_and(|(kind, _)| ["promote", "failover", "reverse", "failback"].contains(&kind))
-}

@@ -1,19 +1,32 @@
-//! What moves stored as changes of their flows up to version 0.3.0, before there were roles.
+//! Converts what the moves of earlier releases stored, when it is read. No other code knows these forms, and nothing writes them.
 //!
-//! A move paused its flow, added the moved topics to `topics_exclude`, and created the way back like a user's flow. Only a reason, which
-//! is free text, tells such a change from a user's. So these changes stay in force as they are, until the next move replaces them.
+//! Up to 0.3.0 there were no roles. A move paused its flow, added the moved topics to `topics_exclude`, and created the way back like a
+//! user's flow. Such changes become roles, and the next write to their cluster stores that result.
 
-use serde_json::Value;
-use strait_failover::role::is_reason_of_operation;
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::operation::{Operation, Side};
+use strait_failover::role::{DerivedFlow, Role, is_reason_of_operation};
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_core::state_record::Setting;
+use strait_replicator_flow::configuration::Flow;
 
-use super::Control;
-use super::desired::{Existence, Settings, existence, is_override};
+use super::desired::{EXISTENCE, Existence, Settings, SettingsOfFlows, existence, is_override};
 use super::documents::Document;
+use super::effective::PAUSED;
+use super::pause_end::pause_end;
 
+const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
+const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
 /// Marks a created flow as a way back.
-const DERIVED: &Document<bool> = &Document::new("derived");
+const DERIVED: &str = "document/derived#0";
+const TOPICS_EXCLUDE: &str = "topics_exclude";
+
+/// The owner and the name of a record, and its new value. `None` removes it.
+pub(super) type Replacement = (String, String, Option<Setting>);
 
 /// Up to 0.4.0, only an operation with `is_move` began a reverse automatically, whatever its options said. The operator of any other one
 /// expects to run the reverse by hand, so an upgrade must not start it. Nor did the approval of such a failover ask about its source.
@@ -32,58 +45,159 @@ pub(super) fn operation(text: String) -> String {
     Value::Object(stored).to_string()
 }
 
-impl Control {
-    /// Whether a flow is a way back that no role defines.
-    pub(super) fn is_created_way_back(&self, id: &str) -> bool {
-        self.has_document(id, DERIVED)
+/// Converts the settings that one cluster stores, and returns the records that this has changed.
+pub(super) fn convert(stored: &mut SettingsOfFlows, of_file: &[Flow]) -> Vec<Replacement> {
+    let converted = stored.keys().flat_map(|id| conversion(id, stored, of_file).unwrap_or_default());
+    let replacements = Vec::from_iter(converted);
+    for (owner, name, setting) in &replacements {
+        let settings = stored.entry(owner.clone()).or_default();
+        match setting {
+            Some(setting) => settings.insert(name.clone(), setting.clone()),
+            None => settings.remove(name),
+        };
+    }
+    stored.retain(|_, settings| !settings.is_empty());
+    replacements
+}
+
+/// The records that turn the changes of one flow into its role. A role that 0.4.0 has stored beside them keeps what it says.
+fn conversion(id: &str, stored: &SettingsOfFlows, of_file: &[Flow]) -> Option<Vec<Replacement>> {
+    let (settings, (source, target)) = (stored.get(id)?, id.split_once("--")?);
+    if ![DERIVED, PAUSED, TOPICS_EXCLUDE].iter().any(|name| settings.contains_key(*name)) {
+        return None;
+    }
+    let (pair, document) = (Flow::new(source, target).pair_id(), ROLE.with_id(id));
+    let before = document.find(&pair, stored.get(&pair).into_iter()).ok()?;
+    let record = ACTIVE.find(&pair, stored.get(&pair).into_iter()).ok().flatten();
+    let last = operation_before_roles(id, settings);
+    let (mut role, mut changed) = (before.clone().unwrap_or_default(), Vec::new());
+    let mut replace =
+        |name: &str, setting: Option<Setting>| changed.push((id.to_owned(), name.to_owned(), setting));
+    let is_of_failover = |setting: &Setting| setting.reason.starts_with("failover: ");
+
+    let is_way_back =
+        settings.contains_key(DERIVED) && matches!(existence(settings), Some(Existence::Created { .. }));
+    if is_way_back {
+        role.derived.get_or_insert_with(|| way_back(source, target, settings));
+        let defining = settings
+            .iter()
+            .filter(|(name, setting)| is_of_move(name, setting))
+            .map(|(name, _)| name.as_str());
+        defining.chain([EXISTENCE, DERIVED]).for_each(|name| replace(name, None));
+    }
+    // A user may give the same reason, so the reason counts only together with a trace of such a release.
+    let has_trace = is_way_back
+        || last.is_some()
+        || record.as_ref().is_some_and(|record| record.term == 0 && record.cluster_ids.is_empty());
+    if let Some(pause) =
+        settings.get(PAUSED).filter(|pause| pause.value == "true" && has_trace && before.is_none())
+    {
+        if is_reason_of_operation(&pause.reason) {
+            (role.is_held, role.has_unsent) = (true, is_of_failover(pause));
+            replace(PAUSED, None);
+        }
+        // A move that met a timed pause stored none of its own.
+        role.is_held |= pause_end(settings).is_some()
+            && last.as_ref().is_some_and(|last| last.is_open(Side::Target) && !last.is_partial());
+    }
+    let is_split = last.is_some() || role.split().is_some() || record.is_some_and(|record| record.is_split());
+    if let Some(change) = settings.get(TOPICS_EXCLUDE).filter(|_| is_split && !is_way_back)
+        && let Some((moved, others)) = moved_and_other_exclusions(change)
+    {
+        if role.split().is_none() {
+            role.set_split(&TopicSet::only(moved));
+            role.has_unsent |= is_of_failover(change);
+        }
+        let is_of_file = of_file.iter().any(|flow| flow.id() == id && flow.topics_exclude == others);
+        replace(
+            TOPICS_EXCLUDE,
+            (!is_of_file).then(|| Setting { value: json!(others).to_string(), ..change.clone() }),
+        );
     }
 
-    /// Whether a flow is paused in place of a hold, by the operation that gives this reason.
-    pub(crate) fn is_paused_as_hold(&self, id: &str, reason: &str) -> bool {
-        self.flow(id)
-            .is_some_and(|flow| flow.changed.get("paused").is_some_and(|pause| pause.reason == reason))
+    // The time of the changes keeps the role behind every later one, and is the same for each daemon.
+    let at_ms =
+        changed.iter().filter_map(|(_, name, _)| Some(settings.get(name)?.at_ms)).max().unwrap_or_default();
+    let role = before.clone().unwrap_or_default().changed(at_ms, |stored| *stored = role);
+    if role != before.unwrap_or_default() {
+        let setting = Setting { value: json!(role).to_string(), at_ms, ..Setting::default() };
+        changed.push((pair, document.first_part(), Some(setting)));
     }
-
-    /// The user's part of a changed `topics_exclude`, if that change has moved topics too.
-    pub(crate) fn exclusions_besides_moved(&self, id: &str) -> Option<Vec<String>> {
-        besides_moved(self.flow(id)?.changed.get("topics_exclude")?)
-    }
+    Some(changed)
 }
 
-/// The names of the records that a role replaces when it defines a way back.
-pub(super) fn records_of_way_back(settings: &Settings) -> impl Iterator<Item = String> {
-    let of_moves = settings
-        .iter()
-        .filter(|(name, setting)| is_override(name) && is_reason_of_operation(&setting.reason));
-    of_moves.map(|(name, _)| name.clone()).chain([DERIVED.first_part()])
+/// The last operation of a flow, if a release before 0.4.0 has stored it.
+fn operation_before_roles(id: &str, settings: &Settings) -> Option<Operation> {
+    let stored = Document::<Value>::new("operation").find(id, [settings].into_iter()).ok()??;
+    let is_later = stored.get("is_move").or(stored.get("source_answered")).is_some();
+    serde_json::from_value(stored).ok().filter(|_| !is_later)
 }
 
-/// Whether the changes of a reverse flow may be those that define a way back.
-pub(super) fn may_define_way_back(settings: &Settings) -> bool {
-    matches!(existence(settings), Some(Existence::Created { .. }))
+/// Whether a move has made this change of a way back. A pause is a hold, which is converted separately.
+fn is_of_move(name: &str, setting: &Setting) -> bool {
+    is_override(name)
+        && is_reason_of_operation(&setting.reason)
+        && !(name == PAUSED && setting.value == "true")
 }
 
-/// Whether a change of `topics_exclude` keeps moved topics from being copied.
-pub(super) fn excludes_moved(change: &Setting) -> bool {
-    besides_moved(change).is_some()
+/// A user's selection has replaced that of the move, and without either the way back would select all topics.
+fn way_back(source: &str, target: &str, settings: &Settings) -> DerivedFlow {
+    let defining = settings.iter().filter(|(name, setting)| {
+        is_of_move(name, setting) && *name != PAUSED || ["topics", TOPICS_EXCLUDE].contains(&name.as_str())
+    });
+    let values = defining
+        .filter_map(|(name, setting)| Some((name.clone(), serde_json::from_str(&setting.value).ok()?)));
+    DerivedFlow::new(source.to_owned(), target.to_owned(), values.collect())
 }
 
-fn besides_moved(change: &Setting) -> Option<Vec<String>> {
-    let mut patterns: Vec<String> = serde_json::from_str(&change.value).ok()?;
-    let moved = patterns.extract_if(.., |pattern| is_moved_pattern(pattern)).count();
-    (moved > 0).then_some(patterns)
+/// The moved topics that a change of `topics_exclude` names, if it has a pattern for such topics, and the user's patterns.
+fn moved_and_other_exclusions(change: &Setting) -> Option<(BTreeSet<String>, Vec<String>)> {
+    let mut others: Vec<String> = serde_json::from_str(&change.value).ok()?;
+    let patterns = Vec::from_iter(others.extract_if(.., |pattern| is_moved_pattern(pattern)));
+    let lists = patterns.iter().filter_map(|pattern| pattern.strip_prefix("(?:(?:")?.strip_suffix("))"));
+    let moved = lists.flat_map(|list| list.split('|')).map(|name| name.replace(r"\.", ".")).collect();
+    (!patterns.is_empty()).then_some((moved, others))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
     use strait_failover::operation::OperationKind::{Failback, Failover, Promote};
-    use strait_failover::operation::{Operation, Options};
+    use strait_failover::operation::{Options, Step};
 
     use super::*;
 
-    fn setting(value: &str, reason: &str) -> Setting {
-        Setting { value: value.to_owned(), reason: reason.to_owned(), ..Setting::default() }
+    const OPERATION: &str = "document/operation#0";
+
+    /// Converts these records of the flow a--b, each with its value and reason. Returns the role and the values that are left.
+    fn converted(records: &[(&str, &str, &str)]) -> (Role, Vec<String>) {
+        let settings = records.iter().map(|&(name, value, reason)| {
+            (
+                name.to_owned(),
+                Setting {
+                    value: value.to_owned(),
+                    reason: reason.to_owned(),
+                    at_ms: 7,
+                    ..Setting::default()
+                },
+            )
+        });
+        let mut stored = SettingsOfFlows::from([("a--b".to_owned(), settings.collect())]);
+        let of_file = [Flow { topics_exclude: vec!["file".to_owned()], ..Flow::new("a", "b") }];
+        convert(&mut stored, &of_file);
+        assert_eq!(convert(&mut stored, &of_file), [], "a second conversion changes nothing");
+        let role = ROLE.with_id("a--b").find("", stored.get("pair/a/b").into_iter()).expect("intact");
+        let left =
+            stored.remove("a--b").into_iter().flatten().filter(|(name, _)| !name.starts_with("document/"));
+        (role.unwrap_or_default(), left.map(|(_, setting)| setting.value).collect())
+    }
+
+    /// A failover that has opened its target, as 0.3.0 or this version stores it.
+    fn failover(is_earlier: bool) -> String {
+        let mut failover = Operation::new("a--b", Failover, Options::default(), 1);
+        failover.begin(Step::OpenTarget, 1);
+        let mut stored = json!(failover);
+        stored.as_object_mut().expect("an object").retain(|name, _| !is_earlier || name != "source_answered");
+        stored.to_string()
     }
 
     #[test]
@@ -109,20 +223,54 @@ mod tests {
     }
 
     #[test]
-    fn the_exclusions_of_a_user_stay() {
-        assert_eq!(
-            besides_moved(&setting(r#"["tmp.*","(?:(?:orders))"]"#, "")),
-            Some(vec!["tmp.*".to_owned()])
-        );
-        assert_eq!(besides_moved(&setting(r#"["tmp.*"]"#, "")), None);
+    fn only_the_pause_of_an_earlier_move_becomes_a_hold() {
+        let end = ("document/pause-end#0", r#"{"since_ms":0,"until_ms":9}"#, "");
+        // Whether the flow is held, may have unsent records, and is still paused.
+        for (is_earlier, reason, end, expected) in [
+            (true, "failover: fire", None, [true, true, false]),
+            (true, "promote: maintenance", None, [true, false, false]),
+            (true, "a slow line", None, [false, false, true]),
+            (true, "a slow line", Some(end), [true, false, true]),
+            (false, "failover: a user's own words", Some(end), [false, false, true]),
+        ] {
+            let failover = failover(is_earlier);
+            let records = [(OPERATION, &*failover, ""), (PAUSED, "true", reason)];
+            let (role, left) = converted(&Vec::from_iter(records.into_iter().chain(end)));
+            assert_eq!([role.is_held, role.has_unsent, !left.is_empty()], expected, "{reason}");
+            assert_eq!(role.generation > 0, role.is_held);
+        }
     }
 
     #[test]
-    fn a_role_replaces_only_what_moves_have_set() {
-        let settings = Settings::from([
-            ("rate_limit_bytes".to_owned(), setting("7", "a slow line")),
-            ("topics".to_owned(), setting(r#"["orders"]"#, "promote: maintenance")),
+    fn moved_topics_go_into_the_role_and_the_exclusions_of_a_user_stay() {
+        let moved = Some(TopicSet::only(["orders".to_owned(), "pay.eu".to_owned()].into()));
+        for (is_earlier, patterns, split, left) in [
+            (true, r#"["tmp.*","(?:(?:orders|pay\\.eu))"]"#, moved.clone(), Some(r#"["tmp.*"]"#)),
+            (true, r#"["file","(?:(?:orders))","(?:(?:pay\\.eu))"]"#, moved, None),
+            (true, r#"["tmp.*"]"#, None, Some(r#"["tmp.*"]"#)),
+            (false, r#"["(?:(?:own))"]"#, None, Some(r#"["(?:(?:own))"]"#)),
+        ] {
+            let (role, values) =
+                converted(&[(OPERATION, &failover(is_earlier), ""), (TOPICS_EXCLUDE, patterns, "")]);
+            assert_eq!((role.split(), values.first().map(String::as_str)), (split, left), "{patterns}");
+        }
+    }
+
+    #[test]
+    fn a_created_way_back_becomes_a_derived_flow_with_the_changes_of_its_user() {
+        let reason = "promote: maintenance";
+        let (role, left) = converted(&[
+            (EXISTENCE, r#"{"created":{"source":"a","target":"b"}}"#, reason),
+            (DERIVED, "true", ""),
+            ("topics", r#"["orders"]"#, reason),
+            (PAUSED, "true", "failback: done"),
+            ("rate_limit_bytes", "7", "a slow line"),
         ]);
-        assert_eq!(Vec::from_iter(records_of_way_back(&settings)), ["topics", "document/derived#0"]);
+        assert!(role.is_held);
+        assert_eq!(
+            role.derived.map(|derived| json!(derived.settings)),
+            Some(json!({ "topics": ["orders"] }))
+        );
+        assert_eq!(left, ["7"]);
     }
 }

@@ -8,7 +8,6 @@ mod records;
 mod source;
 
 use serde_json::{Map, Value};
-use strait_failover::way_back::is_moved_pattern;
 use strait_http::AuditedChanges;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::Setting;
@@ -76,11 +75,8 @@ pub enum Edit {
     Pause {
         until_ms: Option<i64>,
     },
-    /// Removes this end of a pause, unless somebody has changed it since. Without `resumes` the flow stays paused.
-    EndPause {
-        end: PauseEnd,
-        resumes: bool,
-    },
+    /// Resumes the flow, unless somebody has changed this end of its pause since.
+    EndPause(PauseEnd),
     /// Removes all that this target stores in place of the file: changed keys, a creation or a deletion.
     Reset {
         target: String,
@@ -147,7 +143,6 @@ impl Control {
         after.iter_mut().for_each(|after| apply_role(after, &role));
         match (before.as_ref().filter(|_| how.is_external), &after) {
             (Some(before), Some(after)) => {
-                check_moved_topics_stay_out(before, after)?;
                 self.check_way_back_stays_narrow(before, after)?;
                 self.check_gateway_can_follow(before, after)?;
             }
@@ -211,6 +206,7 @@ impl Control {
         let prepared = spawn_blocking(move || {
             let mut records = records(&id, &edit, &settings, before.as_ref(), &author)?;
             let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
+            records.leave_moved_topics_to(&role);
             records.tidy(of_file, &settings);
             if is_locked && records.overrides_file(of_file.is_some(), &edit) {
                 return Err(ControlError::Conflict(
@@ -323,13 +319,4 @@ impl Control {
 
 fn wrong(key: &str, value: &str, allowed: &str) -> ControlError {
     ControlError::Settings(vec![problem(key, value, allowed)])
-}
-
-/// Copying a topic whose clients work at the target would append old records to it without anybody's decision.
-fn check_moved_topics_stay_out(before: &Flow, after: &Flow) -> Result<(), ControlError> {
-    let mut moved = before.topics_exclude.iter().filter(|pattern| is_moved_pattern(pattern));
-    let Some(missing) = moved.find(|pattern| !after.topics_exclude.contains(pattern)) else { return Ok(()) };
-    let allowed =
-        format!("a list that still has `{missing}`, because these topics have moved to {}", before.target);
-    Err(wrong("topics_exclude", &after.topics_exclude.join(", "), &allowed))
 }

@@ -1,14 +1,16 @@
 //! Decides which stored changes are in force. Pure.
 //!
 //! Normally all of them are. If the file wins, only those remain that a failover may depend on, because ignoring them
-//! could let both sides be written to: a pause, the exclusion of topics that have moved, and the reverse of a flow of the file.
+//! could let both sides be written to: a pause, and the reverse of a flow of the file.
 
 use std::collections::BTreeMap;
 
 use strait_replicator_flow::configuration::Configuration;
 
-use super::desired::{DOCUMENT, DesiredFlow, EXISTENCE, Settings, SettingsOfFlows, desired, is_override};
-use super::{Known, earlier};
+use super::Known;
+use super::desired::{
+    DOCUMENT, DesiredFlow, EXISTENCE, Existence, Settings, SettingsOfFlows, desired, existence, is_override,
+};
 
 pub(super) const PAUSED: &str = "paused";
 
@@ -63,13 +65,12 @@ pub(super) fn without_documents(flows: &SettingsOfFlows) -> SettingsOfFlows {
 fn keep_for_failover(configuration: &Configuration, id: &str, settings: &mut Settings) {
     let is_in_file = configuration.flows.iter().any(|flow| flow.id() == id);
     let is_reverse = configuration.flows.iter().any(|flow| format!("{}--{}", flow.target, flow.source) == id);
-    if !is_in_file && is_reverse && earlier::may_define_way_back(settings) {
+    if !is_in_file && is_reverse && matches!(existence(settings), Some(Existence::Created { .. })) {
         return;
     }
     settings.retain(|name, setting| match name.as_str() {
         // A failover resumes a reverse flow that the file keeps paused.
         PAUSED => setting.value == "true" || is_reverse,
-        "topics_exclude" => earlier::excludes_moved(setting),
         // A derived flow can be deleted.
         EXISTENCE => is_reverse && !is_in_file,
         other => !is_override(other),
@@ -92,7 +93,6 @@ mod tests {
             ("a--b", vec![("topics", "[]"), ("paused", "false"), ("restart", "true")], vec!["restart"]),
             ("a--b", vec![("paused", "true"), ("request/t/0", "1")], vec!["paused", "request/t/0"]),
             ("a--b", vec![("topics_exclude", r#"["junk"]"#)], vec![]),
-            ("a--b", vec![("topics_exclude", r#"["(?:(?:orders))"]"#)], vec!["topics_exclude"]),
             ("a--b", vec![("flow", "\"deleted\"")], vec![]),
             ("b--a", vec![("flow", created), ("topics", "[]")], vec!["flow", "topics"]),
             ("a--c", vec![("flow", created), ("topics", "[]")], vec![]),

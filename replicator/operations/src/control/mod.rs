@@ -9,7 +9,7 @@ mod desired;
 mod documents;
 // Where the stored changes differ from the file.
 mod drift;
-// What the moves of earlier releases stored as changes of their flows.
+// What the moves of earlier releases stored.
 mod earlier;
 // Changes that a person makes.
 mod edit;
@@ -328,7 +328,8 @@ impl Control {
         let made = kept.entry(alias.to_owned()).or_insert_with(|| {
             let factor = known.configuration.replication_factor_at(alias);
             let store = known.flows.common.store.clone();
-            Arc::new(tokio::sync::Mutex::new(KeptSettings::new(cluster.clone(), factor, store)))
+            let of_file = known.configuration.flows.clone();
+            Arc::new(tokio::sync::Mutex::new(KeptSettings::new(cluster.clone(), factor, store, of_file)))
         });
         Some(made.clone())
     }

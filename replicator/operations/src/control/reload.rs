@@ -102,7 +102,7 @@ impl Control {
                 let reason = "the daemon connects only to the clusters of its own file; edit that file and run `strait config plan` without a file";
                 return (alias.clone(), Err(reason.to_owned()));
             }
-            let mut kept = KeptSettings::new(cluster.clone(), -1, None);
+            let mut kept = KeptSettings::new(cluster.clone(), -1, None, Vec::new());
             let read = kept.read().await.map_err(|error| error.to_string());
             (alias.clone(), read.map(|settings| (kept.cluster_id(), settings)))
         });

@@ -9,7 +9,7 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::state_topic::DamagedDocument;
 
-use super::desired::{EXISTENCE, Roles, Settings};
+use super::desired::{EXISTENCE, Existence, Roles, existence};
 use super::documents::Document;
 use super::{Control, ControlError, Known, earlier};
 
@@ -128,7 +128,7 @@ impl Control {
 
     /// Whether a flow exists only as the way back of another one.
     pub fn is_derived(&self, id: &str) -> bool {
-        self.role(id).derived.is_some() || self.is_created_way_back(id)
+        self.role(id).derived.is_some()
     }
 
     /// Whether Strait has derived either flow of a pair.
@@ -171,13 +171,13 @@ impl Control {
         self.write_document_at(alias, &flow.pair_id(), &ROLE.with_id(flow.id()), role).await
     }
 
-    /// Lets the role define a derived flow that is stored as deleted or as created. The changes of users stay.
-    pub(crate) async fn adopt_derived(&self, flow: &Flow) -> Result<(), ControlError> {
+    /// Brings a derived flow back if a user has deleted it.
+    pub(crate) async fn undelete(&self, flow: &Flow) -> Result<(), ControlError> {
         let id = flow.id();
-        let stored: Option<Settings> =
-            self.known().changes.get(&flow.target).and_then(|flows| flows.get(&id)).cloned();
-        let Some(stored) = stored.filter(|stored| stored.contains_key(EXISTENCE)) else { return Ok(()) };
-        let removed = earlier::records_of_way_back(&stored).chain([EXISTENCE.to_owned()]);
-        self.write_parts((&flow.target, &id), Vec::new(), removed.collect()).await
+        let stored = self.known().changes.get(&flow.target).and_then(|flows| flows.get(&id)).map(existence);
+        if stored != Some(Some(Existence::Deleted)) {
+            return Ok(());
+        }
+        self.write_parts((&flow.target, &id), Vec::new(), vec![EXISTENCE.to_owned()]).await
     }
 }

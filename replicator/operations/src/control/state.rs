@@ -6,13 +6,14 @@ use std::time::Duration;
 use strait_client::{ClientError, Cluster};
 use strait_failover::gateways::{self, Records};
 use strait_replicator_core::state_record::{Key, Setting, Value};
-use strait_replicator_flow::configuration;
+use strait_replicator_flow::configuration::{self, Flow};
 use strait_replicator_flow::flow::Unreadable;
 use strait_replicator_flow::state_topic::{StateError, StateTopic, StateView};
 use strait_replicator_flow::store::Store;
 use tokio::time::timeout;
 
 use super::desired::SettingsOfFlows;
+use super::earlier::{self, Replacement};
 
 /// For all that one look or one change needs of the cluster.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -56,6 +57,10 @@ pub(super) struct KeptSettings {
     connected: Option<Cluster>,
     topic: Option<StateTopic>,
     view: StateView,
+    /// The flows of the configuration file.
+    of_file: Vec<Flow>,
+    /// What [`Self::settings`] has converted, and the next write stores.
+    converted: Vec<Replacement>,
 }
 
 impl KeptSettings {
@@ -63,6 +68,7 @@ impl KeptSettings {
         cluster: configuration::Cluster,
         replication_factor: i16,
         store: Option<Store>,
+        of_file: Vec<Flow>,
     ) -> Self {
         Self {
             cluster,
@@ -71,6 +77,8 @@ impl KeptSettings {
             connected: None,
             topic: None,
             view: StateView::of_settings(),
+            of_file,
+            converted: Vec::new(),
         }
     }
 
@@ -126,15 +134,16 @@ impl KeptSettings {
     }
 
     /// A copy of the settings as read last, with all documents.
-    pub(super) fn settings(&self) -> SettingsOfFlows {
+    pub(super) fn settings(&mut self) -> SettingsOfFlows {
         let mut settings = SettingsOfFlows::new();
         for (flow, name, setting) in self.records() {
             settings.entry(flow.clone()).or_default().insert(name.clone(), setting.clone());
         }
+        self.converted = earlier::convert(&mut settings, &self.of_file);
         settings
     }
 
-    /// Whether [`Self::settings`] would return these.
+    /// Whether exactly these settings are stored.
     pub(super) fn has_settings(&self, known: &SettingsOfFlows) -> bool {
         self.records().eq(known
             .iter()
@@ -171,13 +180,25 @@ impl KeptSettings {
         written: Vec<(String, Setting)>,
         removed: Vec<String>,
     ) -> Result<SettingsOfFlows, SettingsError> {
+        if !self.converted.is_empty() {
+            // Another daemon may have stored the conversion, and a newer role since.
+            self.read().await?;
+        }
         let cluster = self.connect().await?;
         let bytes: usize = written.iter().map(|(_, setting)| setting.value.len()).sum();
         let limit = LIMIT.saturating_mul(u32::try_from(1 + bytes / BYTES_PER_LIMIT).unwrap_or(u32::MAX));
         let key = |name: String| Key::Setting { flow: flow.to_owned(), name };
-        let written: Vec<(Key, Value)> =
+        let mut written: Vec<(Key, Value)> =
             written.into_iter().map(|(name, setting)| (key(name), Value::Setting(setting))).collect();
-        let removed: Vec<Key> = removed.into_iter().map(key).collect();
+        let mut removed: Vec<Key> = removed.into_iter().map(key).collect();
+        for (flow, name, setting) in self.converted.clone() {
+            let key = Key::Setting { flow, name };
+            match setting {
+                _ if removed.contains(&key) || written.iter().any(|(other, _)| *other == key) => {}
+                Some(setting) => written.push((key, Value::Setting(setting))),
+                None => removed.push(key),
+            }
+        }
         let writing = async {
             let topic = match &self.topic {
                 Some(topic) => topic.clone(),

@@ -34,6 +34,17 @@ impl Records {
         settings
     }
 
+    /// A new `topics_exclude` may repeat the patterns that the role adds to it. Stored as a change, they would outlast the move.
+    pub(super) fn leave_moved_topics_to(&mut self, role: &Role) {
+        let Some(moved) = role.split().map(|moved| moved.exclusions()) else { return };
+        for (_, setting) in self.written.iter_mut().filter(|(name, _)| name == "topics_exclude") {
+            if let Ok(mut patterns) = serde_json::from_str::<Vec<String>>(&setting.value) {
+                patterns.retain(|pattern| !moved.contains(pattern));
+                setting.value = Value::from(patterns).to_string();
+            }
+        }
+    }
+
     /// A change back to the file's value removes the override, which would hide later edits of the file. Any other change of
     /// `paused` than a timed pause cancels the end of a pause.
     pub(super) fn tidy(&mut self, of_file: Option<&Flow>, stored: &Settings) {
@@ -105,11 +116,11 @@ pub(super) fn records(
         }
         (_, None) => Err(ControlError::NoFlow(id.to_owned())),
         (Edit::Pause { until_ms }, Some(before)) => pause(before, settings, *until_ms, author),
-        (Edit::EndPause { end, .. }, Some(_)) if pause_end(settings) != Some(*end) => Ok(Records::default()),
-        (Edit::EndPause { resumes, .. }, Some(_)) => {
-            let written = resumes.then(|| (PAUSED.to_owned(), author.setting(&false)));
-            Ok(Records { written: Vec::from_iter(written), removed: vec![PAUSE_END.to_owned()] })
-        }
+        (Edit::EndPause(end), Some(_)) if pause_end(settings) != Some(*end) => Ok(Records::default()),
+        (Edit::EndPause(_), Some(_)) => Ok(Records {
+            written: vec![(PAUSED.to_owned(), author.setting(&false))],
+            removed: vec![PAUSE_END.to_owned()],
+        }),
         (Edit::SelectTopic { topic, is_copied }, Some(before)) => {
             let after = before
                 .with_topic(topic, *is_copied)

@@ -1,7 +1,7 @@
 //! Shows in the status of a flow that its clients have left. `strait-failover` says what is shown.
 
 use strait_failover::absence::Absence;
-use strait_failover::operation::{OperationKind, Side};
+use strait_failover::operation::OperationKind;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::Inactive;
 
@@ -37,12 +37,6 @@ impl FailoverOperations {
     /// Whether the flow has nothing to copy, because its clients work at its target.
     pub(super) fn has_left_source(&self, flow: &Flow) -> bool {
         self.ask(flow, |absence| absence.has_left())
-    }
-
-    /// Whether only its pause keeps a flow from copying to the active cluster, because the flow has no role.
-    pub fn relies_on_pause(&self, flow: &str) -> bool {
-        self.context.control.role(flow).generation == 0
-            && self.latest(flow).is_some_and(|operation| operation.is_open(Side::Target))
     }
 
     /// Brings a flow's status in line with the active side of its pair.

@@ -294,7 +294,7 @@ impl FailoverOperations {
                 role.set_split(&TopicSet::NONE);
             })
             .await?;
-        control.adopt_derived(flow).await?;
+        control.undelete(flow).await?;
         Ok(ran)
     }
 

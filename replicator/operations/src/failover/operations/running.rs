@@ -129,7 +129,7 @@ impl Steps {
     pub(super) async fn run_flow(&self, operation: &Operation, findings: &mut Findings) -> Tried {
         let flow = self.configured_flow()?;
         if operation.state == OperationState::Aborting {
-            self.restore(&flow, &operation.others_at_target()).await?;
+            self.release(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
                 let mut resting = RestingFlow {
@@ -226,7 +226,7 @@ impl Steps {
         let id = flow.reversed().id();
         if operation.state == OperationState::Aborting {
             if let Some(reverse) = self.context.applied_flow(&id) {
-                self.restore(&reverse, &TopicSet::NONE).await?;
+                self.release(&reverse, &TopicSet::NONE).await?;
             }
         } else {
             self.start_reverse(&flow, Some(findings)).await?;
@@ -340,7 +340,7 @@ impl Steps {
         }
         if derived.is_some() {
             self.change_role(&reverse.flow, |role| (role.is_held, role.derived) = (true, derived)).await?;
-            control.adopt_derived(&reverse.flow).await.map_err(NotDone::not_yet)?;
+            control.undelete(&reverse.flow).await.map_err(NotDone::not_yet)?;
         }
         if let Some(findings) = findings {
             age_limits::lift(self, Side::Source, findings).await?;
@@ -371,6 +371,7 @@ impl Steps {
         !self.context.control.role(&flow.id()).is_held && excluded.eq(&moved.exclusions())
     }
 
+    /// Takes a hold back. The pause of a user stays.
     async fn release(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
         self.exclude(flow, moved).await?;
         self.change_role(flow, |role| role.is_held = false).await
@@ -378,18 +379,7 @@ impl Steps {
 
     /// Makes a held flow leave out exactly these topics.
     async fn exclude(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
-        self.change_role(flow, |role| role.set_split(moved)).await?;
-        let Some(patterns) = self.context.control.exclusions_besides_moved(&flow.id()) else { return Ok(()) };
-        self.edit(&flow.id(), Edit::Change(Map::from_iter([("topics_exclude".to_owned(), json!(patterns))])))
-            .await
-    }
-
-    /// Takes a hold back. The pause of a user stays.
-    async fn restore(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
-        if self.context.control.is_paused_as_hold(&flow.id(), &self.author().reason) {
-            self.end_pause(flow).await?;
-        }
-        self.release(flow, moved).await
+        self.change_role(flow, |role| role.set_split(moved)).await
     }
 
     /// The active cluster needs a copy, so a move also resumes a flow that a user or the configuration file has paused.
