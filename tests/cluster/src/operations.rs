@@ -12,12 +12,19 @@ const LIMIT: Duration = Duration::from_secs(120);
 
 impl Strait {
     /// Begins an operation, such as `promote`, and gives its id. A failover leaves the reverse to the test, unless its options ask for one.
+    /// A failback waits until the reverse flow is ready.
     pub fn begin_operation(&self, flow: &str, verb: &str, options: &Value) -> Result<String> {
         let mut options = options.clone();
         if verb == "failover" && options["reverse"].is_null() {
             options["reverse"] = false.into();
         }
-        let begun = self.change("POST", &format!("/v1/flows/{flow}/{verb}?reason=test"), &options)?;
+        let request = || self.change("POST", &format!("/v1/flows/{flow}/{verb}?reason=test"), &options);
+        let begun = crate::wait::until("the reverse flow is ready", LIMIT, || match request() {
+            Err(error) if verb == "failback" && error.to_string().contains("flow-not-ready") => {
+                Ok(Attempt::NotYet(error.to_string()))
+            }
+            answer => Ok(Attempt::Done(answer)),
+        })??;
         Ok(begun["id"].as_str().context("an operation without id")?.to_owned())
     }
 

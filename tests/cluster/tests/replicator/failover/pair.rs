@@ -269,7 +269,9 @@ fn moved_topics_return_when_their_target_is_lost() -> Result<()> {
     pair.pass("west--east", "reverse", &json!({}))?;
 
     println!("the next promote lets the group read the records that had stayed at the target");
-    pair.pass(FLOW, "promote", &json!({ "force": true }))?;
+    let undecided = pair.strait.begin_operation(FLOW, "promote", &json!({ "force": true }));
+    ensure!(undecided.is_err_and(|error| error.to_string().contains("2 records exist only at west")));
+    pair.pass(FLOW, "promote", &json!({ "force": true, "unsent": "replay" }))?;
     assert_eq!(unread(&pair.west, "east.orders")?, ["stranded0", "east0"]);
     Ok(())
 }
