@@ -3,6 +3,8 @@
 // Many seeds, and one history.
 mod run;
 mod search;
+// What a history makes the product do.
+mod kinds;
 // Operators, applications and faults at work.
 mod play;
 // What must hold.
@@ -22,7 +24,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
 use tempfile::TempDir;
 
-use crate::check::{Failure, Symptom};
+use crate::check::Symptom;
 use crate::history::{Authorizer, CatchUp, Fault, History, Setup, Site, Step};
 use crate::play::{Outcome, Telling};
 use crate::world::Addresses;
@@ -56,6 +58,9 @@ enum Command {
         /// Also print each change of the logs, the committed offsets, the flows and the ledgers.
         #[arg(long)]
         changes: bool,
+        /// Also print the kinds that it reaches: the messages of the log, the results of steps, and the states of partitions.
+        #[arg(long)]
+        kinds: bool,
     },
     /// Remove steps and settings for as long as the failure stays, and print the story of the rest.
     Shrink {
@@ -67,6 +72,12 @@ enum Command {
         /// Keep only a failure whose description contains this text.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         containing: String,
+        /// Instead of a failure, keep this kind, as `play --kinds` prints it. The history must pass. Can be repeated.
+        #[arg(long, value_name = "KIND", conflicts_with_all = ["symptom", "containing"])]
+        reaching: Vec<String>,
+        /// Stop after this many runs.
+        #[arg(long, value_name = "RUNS", default_value_t = 1_000)]
+        most_runs: u32,
         /// Write the shrunk history to this file.
         #[arg(long, value_name = "FILE")]
         save: Option<PathBuf>,
@@ -148,16 +159,25 @@ fn execute(command: Command) -> Result<bool> {
             }
             Ok(true)
         }
-        Command::Play { history, log, changes } => {
+        Command::Play { history, log, changes, kinds } => {
             let history = load(&history)?;
-            log.as_deref().map(run::show_log).transpose()?;
+            run::follow_log(log.as_deref())?;
             print!("{}", history.setup);
             let outcome = run::simulate(history, if changes { Telling::Changes } else { Telling::Story })?;
+            if kinds {
+                println!("\nKinds:\n{}", Vec::from_iter(outcome.kinds.iter().map(String::as_str)).join("\n"));
+            }
             print_verdict(&outcome);
             Ok(outcome.failures.is_empty())
         }
-        Command::Shrink { history, symptom, containing, save } => {
-            shrink(load(&history)?, symptom, &containing, save).map(|()| true)
+        Command::Shrink { history, symptom, containing, reaching, most_runs, save } => {
+            let history = load(&history)?;
+            let outcome = run::simulate_apart(&history)?;
+            let kept = match reaching.is_empty() {
+                true => Kept::Failure(symptom.or_else(|| first_symptom(&outcome, &containing)), containing),
+                false => Kept::Kinds(reaching),
+            };
+            shrink(history, outcome, &kept, most_runs, save).map(|()| true)
         }
         Command::Replay { history, strait, port, certificates, log } => {
             let mut history = load(&history)?;
@@ -165,6 +185,7 @@ fn execute(command: Command) -> Result<bool> {
             replay(&history, strait, port, log)
         }
         Command::Child => {
+            run::follow_log(None)?;
             let outcome = run::simulate(serde_json::from_reader(std::io::stdin())?, Telling::Nothing)?;
             println!("{}", serde_json::to_string(&outcome)?);
             Ok(true)
@@ -218,31 +239,54 @@ fn print_verdict(outcome: &Outcome) {
     );
 }
 
-fn shrink(history: History, symptom: Option<Symptom>, containing: &str, save: Option<PathBuf>) -> Result<()> {
-    let mut outcome = run::simulate_apart(&history)?;
-    let is_wanted = |failure: &Failure, symptom: Option<Symptom>| {
-        symptom.is_none_or(|one| one == failure.symptom) && failure.detail.contains(containing)
-    };
-    let Some(symptom) =
-        outcome.failures.iter().find(|failure| is_wanted(failure, symptom)).map(|failure| failure.symptom)
-    else {
-        bail!("the history has no such failure; its result is: {}", symptoms(&outcome));
-    };
+/// What a shrunk history must still have.
+enum Kept {
+    /// A failure with this symptom, whose description contains the text.
+    Failure(Option<Symptom>, String),
+    /// These kinds, and no failure.
+    Kinds(Vec<String>),
+}
+
+impl Kept {
+    fn is_in(&self, Outcome { failures, kinds, .. }: &Outcome) -> bool {
+        match self {
+            Self::Failure(symptom, text) => failures
+                .iter()
+                .any(|failure| Some(failure.symptom) == *symptom && failure.detail.contains(text)),
+            Self::Kinds(wanted) => failures.is_empty() && wanted.iter().all(|kind| kinds.contains(kind)),
+        }
+    }
+}
+
+fn first_symptom(outcome: &Outcome, containing: &str) -> Option<Symptom> {
+    outcome.failures.iter().find(|failure| failure.detail.contains(containing)).map(|failure| failure.symptom)
+}
+
+fn shrink(
+    history: History,
+    mut outcome: Outcome,
+    kept: &Kept,
+    most_runs: u32,
+    save: Option<PathBuf>,
+) -> Result<()> {
+    ensure!(
+        kept.is_in(&outcome),
+        "the history does not have what is to be kept; its result is: {}",
+        symptoms(&outcome)
+    );
     let (steps, mut runs) = (history.prelude.len() + history.steps.len(), 0);
     let shrunk = history::shrink(history, |candidate| {
+        if runs == most_runs {
+            return false;
+        }
         runs += 1;
-        let failing = run::simulate_apart(candidate)
-            .ok()
-            .filter(|tried| tried.failures.iter().any(|failure| is_wanted(failure, Some(symptom))));
-        failing.map(|failing| outcome = failing).is_some()
+        let tried = run::simulate_apart(candidate).ok().filter(|tried| kept.is_in(tried));
+        tried.map(|tried| outcome = tried).is_some()
     });
-    println!(
-        "{} of {steps} steps still cause {symptom}, after {runs} runs.\n",
-        shrunk.prelude.len() + shrunk.steps.len()
-    );
+    println!("{} of {steps} steps are left after {runs} runs.\n", shrunk.prelude.len() + shrunk.steps.len());
     println!("{}{}", shrunk.setup, outcome.story.join("\n"));
     print_verdict(&outcome);
-    if shrunk.setup.catch_up < CatchUp::AfterEachStep {
+    if shrunk.setup.catch_up < CatchUp::AfterEachStep && !outcome.failures.is_empty() && runs < most_runs {
         println!("This failure is a race: it disappears if the flows catch up after each step.");
     }
     if let Some(file) = save {

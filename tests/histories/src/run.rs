@@ -10,9 +10,11 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
+use tracing_subscriber::prelude::*;
 
 use crate::check::{Failure, Symptom};
 use crate::history::History;
+use crate::kinds;
 use crate::play::{Outcome, Telling, play};
 use crate::world::{Addresses, Machines, Real, Simulated};
 
@@ -32,16 +34,15 @@ impl FormatTime for ProcessAndTime {
     }
 }
 
-/// Prints the log of the simulated processes, as far as `filter` lets it through.
-pub(crate) fn show_log(filter: &str) -> Result<()> {
-    let filter = EnvFilter::try_new(filter)
-        .with_context(|| format!("--log {filter} is not a filter such as `info`"))?;
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_timer(ProcessAndTime)
-        .with_ansi(false)
-        .with_target(false)
-        .init();
+/// Notes the kinds in the log of the simulated processes. With a `filter`, it also prints the events that pass it.
+pub(crate) fn follow_log(filter: Option<&str>) -> Result<()> {
+    let parse = |filter: &str| {
+        EnvFilter::try_new(filter).with_context(|| format!("--log {filter} is not a filter such as `info`"))
+    };
+    let format =
+        tracing_subscriber::fmt::layer().with_timer(ProcessAndTime).with_ansi(false).with_target(false);
+    let printer = filter.map(parse).transpose()?.map(|filter| format.with_filter(filter));
+    tracing_subscriber::registry().with(printer).with(kinds::log_recorder()).init();
     Ok(())
 }
 
@@ -79,6 +80,7 @@ pub(crate) fn simulate(history: History, telling: Telling) -> Result<Outcome> {
         Ok(outcome) => outcome??,
         Err(_) => Outcome::default(),
     };
+    outcome.kinds.extend(kinds::logged());
     if let Some(panic) = PANICS.lock().unwrap_or_else(PoisonError::into_inner).first() {
         outcome.failures.retain(|failure| failure.symptom != Symptom::Crash);
         outcome.failures.insert(0, Failure::new(Symptom::Crash, panic));

@@ -7,6 +7,14 @@ pub(crate) fn shrink(mut history: History, mut fails: impl FnMut(&History) -> bo
     let mut chunk = (history.prelude.len() + history.steps.len()).div_ceil(2).max(1);
     loop {
         let before = history.clone();
+        // Steps come first, because each one that goes makes all later runs shorter.
+        loop {
+            remove_chunks(&mut history, chunk, &mut fails);
+            if chunk == 1 {
+                break;
+            }
+            chunk = chunk.div_ceil(2);
+        }
         for simplify in SIMPLIFICATIONS {
             let mut simpler = history.clone();
             simplify(&mut simpler);
@@ -15,13 +23,6 @@ pub(crate) fn shrink(mut history: History, mut fails: impl FnMut(&History) -> bo
             if is_valid && simpler != history && fails(&simpler) {
                 history = simpler;
             }
-        }
-        loop {
-            remove_chunks(&mut history, chunk, &mut fails);
-            if chunk == 1 {
-                break;
-            }
-            chunk = chunk.div_ceil(2);
         }
         if history == before {
             return history;

@@ -41,6 +41,8 @@ pub(crate) struct Outcome {
     /// The first failure of each symptom.
     pub(crate) failures: Vec<Failure>,
     pub(crate) circumstances: BTreeSet<Circumstance>,
+    /// See [`crate::kinds`].
+    pub(crate) kinds: BTreeSet<String>,
     pub(crate) duration: Duration,
     pub(crate) requests: u64,
     /// A hash of all requests of the daemons.

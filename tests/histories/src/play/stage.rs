@@ -18,6 +18,7 @@ use super::trace::Trace;
 use super::{Outcome, Telling};
 use crate::check::{self, Circumstance, Facts, Failure, Symptom};
 use crate::history::{CatchUp, Setup, Topic};
+use crate::kinds::template;
 use crate::world::World;
 
 /// The longest time between two looks at the clusters.
@@ -37,6 +38,7 @@ pub(super) struct Stage {
     pub(super) shared_facts: Rc<RefCell<Facts>>,
     pub(super) began: Instant,
     story: Vec<String>,
+    kinds: BTreeSet<String>,
     telling: Telling,
     trace: Trace,
     failures: Vec<Failure>,
@@ -52,6 +54,7 @@ impl Stage {
             shared_facts: Rc::new(RefCell::new(Facts::new(setup))),
             began: Instant::now(),
             story: Vec::new(),
+            kinds: BTreeSet::new(),
             telling,
             trace: Trace::default(),
             failures: Vec::new(),
@@ -103,6 +106,7 @@ impl Stage {
 
     /// Tells what came of the last step.
     pub(super) fn tell_result(&mut self, line: impl Display) {
+        self.kinds.extend(line.to_string().split("; ").map(|part| format!("result: {}", template(part))));
         self.tell(format_args!("    {line}"));
     }
 
@@ -179,6 +183,7 @@ impl Stage {
         let now = self.now();
         let mut failures = self.observer.look(&self.world, &self.shared_facts, now).await?;
         self.note_calm();
+        self.note_states();
         note_outages(self);
         self.facts()
             .spread_moves(self.world.has_living_daemon(), &self.world.admins().keys().copied().collect());
@@ -196,6 +201,15 @@ impl Stage {
         }
         failures.extend(check::check_always(&self.facts()));
         self.fail(failures)
+    }
+
+    fn note_states(&mut self) {
+        let facts = self.shared_facts.borrow();
+        self.kinds.extend(facts.status.partitions.iter().map(|(_, one)| format!("partition: {}", one.state)));
+        self.kinds
+            .extend(facts.named.iter().filter_map(|loss| Some(format!("loss: {}", loss.reason.as_ref()?))));
+        let problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
+        self.kinds.extend(problems.map(|problem| format!("problem: {}", problem.code)));
     }
 
     fn note_calm(&self) {
@@ -230,9 +244,11 @@ impl Stage {
         facts.calm_elsewhere.note(!is_disturbed, now);
     }
 
-    pub(super) fn into_outcome(self) -> Outcome {
+    pub(super) fn into_outcome(mut self) -> Outcome {
+        self.note_states();
         let ((requests, trace), duration) = (self.world.lines.trace(), self.now());
         let circumstances = self.facts().circumstances.clone();
-        Outcome { story: self.story, failures: self.failures, circumstances, duration, requests, trace }
+        let Self { story, failures, kinds, .. } = self;
+        Outcome { story, failures, circumstances, kinds, duration, requests, trace }
     }
 }
