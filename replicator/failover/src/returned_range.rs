@@ -13,7 +13,7 @@ use strait_replicator_core::copy::Sequence;
 #[derive(Clone, Copy, Debug)]
 pub struct CopyEnd {
     pub offset: i64,
-    /// Counts the records that the flow has written outside transactions.
+    /// Counts the records that the flow has written.
     sequence: Option<Sequence>,
 }
 

@@ -15,6 +15,7 @@ use bytes::Bytes;
 use strait_client::{
     ClientError, Cluster, ConnectionError, IsolationLevel, ListOffsetsAt, UnsupportedApiError,
 };
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules};
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
@@ -237,8 +238,10 @@ impl PartitionReader {
                     let is_aborted =
                         aborted.covers(&batch).map_err(|source| self.unreadable(offset, source))?;
                     let is_left_out = is_aborted
-                        || self.left_out.contains(&header.producer_id)
-                        || self.wanted.as_ref().is_some_and(|wanted| !wanted.contains(&header.producer_id));
+                        || self.left_out.contains(&Identity::published_id(header.producer_id))
+                        || self.wanted.as_ref().is_some_and(|wanted| {
+                            !wanted.contains(&Identity::published_id(header.producer_id))
+                        });
                     let records = match header.attributes.is_control() || is_left_out {
                         true => Vec::new(),
                         false => open(&batch, OPEN_LIMIT).map_err(wrong)?,

@@ -16,17 +16,14 @@ pub enum Bug {
     CopiesAborted,
     /// What came from the target is copied back.
     CopiesReturning,
-    /// Records that are older than the target remembers producers are written without a transaction. Their age is still known,
-    /// so only one batch of them is in flight.
-    OldWithoutTransaction,
+    /// Positions are stored without their layouts.
+    StoresNoLayout,
     /// Offsets in a chunk of the offset map that was lost are answered by where the next chunk begins.
     NeighbouringChunk,
     /// A group that is ahead of the copy is committed where it would be if the copy were there.
     GroupBeyondCopy,
-    /// A position that was sent twice arrives once more, after a transaction has committed a newer one.
+    /// A position that was sent twice arrives once more, after a newer one.
     PositionsArriveAgain,
-    /// The end of a transaction that was sent twice arrives once more, and ends the next one before its position is in it.
-    EndsArriveAgain,
     /// When the source reports a truncation, the partition jumps there at once, although batches are queued or in flight.
     MovesBeforeDrain,
     /// Records beyond the position are counted off at the source without a check that it still has the same ones.
@@ -35,7 +32,7 @@ pub enum Bug {
     TrustsExpiredProducer,
     /// Positions pass over losses that never reach the state topic.
     LosesLedgerEntries,
-    /// A record is written in a transaction, or is old, while an earlier request with it may still arrive.
+    /// A partition takes other producer ids without retiring the earlier ones.
     IgnoresLateRequests,
     /// The records of a compacted topic are counted after a crash as if none could vanish.
     CountsCompactedRecords,
@@ -45,18 +42,17 @@ pub enum Bug {
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 16] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
         Self::IgnoresLease,
         Self::CopiesAborted,
         Self::CopiesReturning,
-        Self::OldWithoutTransaction,
+        Self::StoresNoLayout,
         Self::NeighbouringChunk,
         Self::GroupBeyondCopy,
         Self::PositionsArriveAgain,
-        Self::EndsArriveAgain,
         Self::MovesBeforeDrain,
         Self::CountsAcrossTruncation,
         Self::TrustsExpiredProducer,

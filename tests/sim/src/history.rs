@@ -188,7 +188,9 @@ impl History {
                 let records = partition.committed(0).map(|(offset, id, _)| (id, offset));
                 records.filter(|(id, _)| self.is_of(*id, &flow.source_id)).collect()
             };
-            let mut copied = of_source(target.partition(place));
+            let mut copied = Vec::from_iter(
+                target.partition(place).uncommitted().filter(|(id, _)| self.is_of(*id, &flow.source_id)),
+            );
             if flow.keeps_offsets && *is_compacted {
                 // Copies of a record fill the hole before it. A shifted partition is copied at least once after a crash.
                 copied.dedup_by_key(|(id, _)| *id);

@@ -33,6 +33,8 @@ pub(crate) struct Line {
     pub(crate) is_never_late: bool,
     /// Requests are often held up until their sender has given up and sent the same records again.
     pub(crate) holds_requests: bool,
+    /// Some of these are held for minutes.
+    pub(crate) holds_for_minutes: bool,
 }
 
 /// What all links have in common.
@@ -197,7 +199,8 @@ impl Link {
     fn fate(&self) -> Fate {
         let Weather { fault_in, is_calm } = self.network.weather.get();
         if self.line.holds_requests && !is_calm && self.executor.one_in(HELD_IN) {
-            return Fate::Late(self.executor.between(1_000, 4_000));
+            let is_long = self.line.holds_for_minutes && self.executor.one_in(8);
+            return Fate::Late(self.executor.between(1_000, if is_long { 180_000 } else { 4_000 }));
         }
         if fault_in == 0 || !self.executor.one_in(fault_in) {
             return Fate::Arrives;

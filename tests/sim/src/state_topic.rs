@@ -6,8 +6,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_broker_core::transactions::ProducerIdentity;
-use strait_replicator_core::copy::{Loss, PartitionLedger, Sequence};
+use strait_replicator_core::copy::{Loss, PartitionLedger};
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::state_record::{Isolation, Key, State, Value};
 use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open};
@@ -84,49 +83,23 @@ impl StateTopic {
 
     /// Writes records as `write` does, but tries only once.
     pub(crate) async fn write_once(&self, records: &[(Key, Value)]) -> Result<(), Lost> {
-        self.produce(records, Stamp::NONE, None).await?.map(drop).map_err(|_| Lost)
+        self.produce(records).await?.map(drop).map_err(|_| Lost)
     }
 
-    /// Writes records into an open transaction that the topic is part of.
-    pub(crate) async fn write_in_transaction(
-        &self,
-        transactional_id: &str,
-        identity: ProducerIdentity,
-        sequence: Sequence,
-        records: &[(Key, Value)],
-    ) -> Result<(), Lost> {
-        if records.is_empty() {
-            return Ok(());
-        }
-        let stamp = Stamp {
-            producer_id: identity.producer_id,
-            producer_epoch: identity.producer_epoch,
-            base_sequence: sequence.value(),
-            transactional: true,
-        };
-        self.produce(records, stamp, Some(transactional_id)).await?.map(drop).map_err(|_| Lost)
-    }
-
-    async fn produce(
-        &self,
-        records: &[(Key, Value)],
-        stamp: Stamp,
-        transactional_id: Option<&str>,
-    ) -> Result<Result<i64, ErrorCode>, Lost> {
+    async fn produce(&self, records: &[(Key, Value)]) -> Result<Result<i64, ErrorCode>, Lost> {
         let now_ms = self.executor.unix_ms();
         let mut builder = BatchBuilder::new(Compression::None, now_ms);
         for (key, value) in records {
             builder.push(now_ms, Some(&key.encode()), Some(&value.encode()), &[]);
         }
-        let batch = builder.finish(Stamp::NONE, 0).expect("some records").restamp(stamp);
-        let transactional_id = transactional_id.map(str::to_owned);
+        let batch = builder.finish(Stamp::NONE, 0).expect("some records").restamp(Stamp::NONE);
         let has_position = records.iter().any(|(key, _)| matches!(key, Key::Position { .. }));
-        let repeats = self.repeats && has_position && transactional_id.is_none();
+        let repeats = self.repeats && has_position;
         let act = move |cluster: &mut Cluster, reply| {
             if repeats {
                 cluster.write_again(state_partition(), batch.clone());
             }
-            cluster.produce(state_partition(), &batch, transactional_id.as_deref(), reply);
+            cluster.produce(state_partition(), &batch, None, reply);
         };
         let produced = self.link.submit(act).await;
         self.has_unanswered_position.update(|before| before || has_position && produced.is_err());

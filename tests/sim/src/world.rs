@@ -24,7 +24,7 @@ const LATECOMER: &str = "archive";
 const LOOK_MS: u64 = 200;
 /// From the end of all faults until everything must be level.
 const LEVEL_WITHIN_MS: u64 = 60_000;
-/// And so many of the target's slow answers. Each refused record costs several rounds over the backlog of a transaction.
+/// And so many of the target's slow answers. Each refused record costs several of them.
 const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
 /// A batch that is refused in a round looks like a lost connection, so its partition waits once more for late requests.
 const REFUSED_ROUND_MS: u64 = 30_000;
@@ -64,6 +64,8 @@ pub(crate) struct Plan {
     pub(crate) has_idle_day: bool,
     /// Batches often reach the target after the flow has sent their records again.
     pub(crate) has_held_batches: bool,
+    /// The target lets flows retire their producer ids.
+    pub(crate) allows_markers: bool,
     /// An operator pauses and resumes the flows.
     pub(crate) has_pauses: bool,
     /// How much longer the target's answers take, so that batches wait in queues and in flight.
@@ -91,6 +93,7 @@ impl Plan {
             has_foreign_writer: is_one_way && executor.one_in(3),
             has_idle_day: executor.one_in(3),
             has_held_batches: !keeps_offsets && executor.one_in(3),
+            allows_markers: !keeps_offsets && !executor.one_in(4),
             has_pauses: !keeps_offsets && executor.one_in(3),
             acknowledgement_delay_ms: if executor.one_in(2) { executor.between(20, 400) } else { 0 },
             policies: Policies {
@@ -140,6 +143,7 @@ impl World {
             answer_delay_ms: plan.acknowledgement_delay_ms,
             is_never_late,
             holds_requests: plan.has_held_batches && !is_never_late,
+            holds_for_minutes: plan.allows_markers,
         };
         let mut places =
             vec![(TopicPartition::new("orders", 0), false), (TopicPartition::new("orders", 1), false)];
@@ -168,6 +172,7 @@ impl World {
                 groups: groups.clone(),
                 policies: Cell::new(plan.policies),
                 line,
+                allows_markers: plan.allows_markers,
                 keeps_offsets,
                 may_lose_records: plan.has_refused_records
                     || plan.has_retention
@@ -255,6 +260,9 @@ impl World {
         self.is_ending.set(true);
         if self.plan.has_unclean || self.plan.has_truncations {
             applications::write_last_records(self);
+        }
+        if self.plan.has_held_batches {
+            self.executor.run_until(self.network.last_arrival.get().max(self.executor.now()));
         }
         let deadline = self.executor.now() + self.level_within_ms();
         while !self.flows.iter().all(|flow| self.is_level(flow)) || self.unprocessed().is_some() {

@@ -80,15 +80,13 @@ fn each_planted_bug_is_found() {
     assert!(missed.is_empty(), "{missed:?} are not found within {SEEDS} seeds");
 }
 
-/// The bug must not be found through something else that it breaks, such as the window behind an expired producer, which loses records.
+/// A late request doubles a record of a topic that is not compacted only if the target has expired the producer.
 #[test]
-fn old_records_without_a_transaction_are_written_twice() {
+fn old_records_are_written_twice_unless_the_producer_id_is_retired() {
     let is_doubled = |text: &String| text.contains("orders") && text.contains("is doubled");
     let found =
-        |seed| run(seed, Some(Bug::OldWithoutTransaction), false).violations.into_iter().find(is_doubled);
+        |seed| run(seed, Some(Bug::IgnoresLateRequests), false).violations.into_iter().find(is_doubled);
     let (seed, violation) =
         (0..SEEDS).find_map(|seed| Some((seed, found(seed)?))).expect("a seed that finds it");
     println!("seed {seed}: {violation}");
-    let plan = run(seed, None, true).events.into_iter().next().expect("the plan");
-    assert!(plan.contains("has_old_records: true"), "{plan}");
 }

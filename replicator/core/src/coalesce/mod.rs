@@ -135,7 +135,7 @@ fn encode(records: &[Record], first: &Prepared, last: &Prepared, rules: &Coalesc
     let batch = encoding.encode(records).ok().filter(|batch| batch.size() <= rules.max_batch_bytes)?;
     let offsets = records.iter().map(|record| record.offset).collect();
     let merged = Prepared::encoded(batch, offsets, last.source_next, last.leader_epoch);
-    Some(Prepared { origin: first.origin, transactional: first.transactional, ..merged })
+    Some(Prepared { origin: first.origin, ..merged })
 }
 
 fn source_offsets(source_base: i64, offsets: &SourceOffsets) -> Box<dyn Iterator<Item = i64> + '_> {

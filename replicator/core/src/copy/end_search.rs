@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, marker_in};
 
-use super::identity::Identities;
+use super::identity::{Identities, Identity};
 use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
 
 /// So much of the log is searched for batches that do not simply follow the position.
@@ -18,6 +18,11 @@ const MOST_EMPTY_RESPONSES: u32 = 3;
 pub struct EndQuestion {
     /// The generation of the partition that asks.
     pub generation: u64,
+    /// Selects the partition's producer ids.
+    pub producer_serial: u16,
+    /// The caller first writes an abort marker for each of [`Identities::retiring`], and waits for the response. It sets
+    /// [`TargetEnd::has_retired`] unless the target allows no marker.
+    pub retires: bool,
     /// Batches of ours beyond the position are at this offset or after it.
     pub from: i64,
     /// Whether the log is searched if the broker has forgotten one of our producers.
@@ -50,24 +55,13 @@ pub struct EndSearch<'a> {
     extent: Option<(i64, i64)>,
     /// `None` once somebody else's batch was found.
     own_markers: Option<i64>,
-    first_transaction: FirstTransaction,
+    from: i64,
+    used_serials: Vec<u16>,
     /// By producer id: the offset behind the last record of each open transaction of the flow.
     open_ends: BTreeMap<i64, i64>,
     committed_end: i64,
     foreign_end: i64,
     ends_with_marker: bool,
-}
-
-/// What a search has found of the flow's first transaction in the searched part of the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum FirstTransaction {
-    /// Nothing yet, since this offset.
-    NotFound {
-        from: i64,
-    },
-    /// Records without a marker. They may yet be aborted, so they do not count as copies.
-    Open,
-    Ended,
 }
 
 impl<'a> EndSearch<'a> {
@@ -80,10 +74,14 @@ impl<'a> EndSearch<'a> {
     ) -> Self {
         let mut producers = producers.into_iter().peekable();
         let remembers_any = producers.peek().is_some();
-        let ours = producers.filter_map(|(producer_id, last_sequence)| {
-            Some((identities.origin_of(producer_id)?, Sequence::new(last_sequence)?.advance(1)))
-        });
-        let remembered: Sequences = ours.collect();
+        let ours = Vec::from_iter(producers.filter_map(|(producer_id, last_sequence)| {
+            Some((identities.origin_of(producer_id)?, Identity::serial_of(producer_id), last_sequence))
+        }));
+        // An id of another serial number may have outlasted the newest one. A retired id has no sequence.
+        let present = ours.iter().filter(|(_, serial, _)| *serial == question.producer_serial);
+        let remembered: Sequences = present
+            .filter_map(|(origin, _, last)| Some((*origin, Sequence::new(*last)?.advance(1))))
+            .collect();
         let is_forgotten =
             identities.producer_ids().any(|(origin, _)| remembered.iter().all(|(known, _)| known != origin));
         let reads_log = question.needs_batches || is_forgotten && question.needs_sequences;
@@ -109,7 +107,8 @@ impl<'a> EndSearch<'a> {
             empty_responses: 0,
             extent: None,
             own_markers: question.needs_batches.then_some(0),
-            first_transaction: FirstTransaction::NotFound { from: question.from },
+            from: question.from,
+            used_serials: ours.iter().map(|(_, serial, _)| *serial).collect(),
             open_ends: BTreeMap::new(),
             committed_end: 0,
             foreign_end: 0,
@@ -150,20 +149,21 @@ impl<'a> EndSearch<'a> {
             let header = batch.header();
             next = next.max(header.next_offset());
             self.ends_with_marker |= header.attributes.is_control() && header.next_offset() == self.log_end;
-            let is_copy =
-                self.identities.writes_records_as(header.producer_id, header.attributes.is_transactional());
-            if header.next_offset() > asked && !is_copy {
+            // A cluster that has lost its metadata gives a transactional producer's id to an application.
+            let is_in_own_transaction = header.attributes.is_transactional()
+                && self.identities.has_transactions_as(header.producer_id);
+            if header.next_offset() > asked && !self.identities.writes_records_as(header.producer_id) {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
-                if !is_own && !header.attributes.is_control() {
+                if !header.attributes.is_control() && !is_in_own_transaction {
                     self.foreign_end = header.next_offset();
                 }
-            } else if header.next_offset() > asked && header.attributes.is_transactional() {
-                self.on_transactional_batch(&batch)?;
+            } else if header.attributes.is_control() && header.base_offset == self.from {
+                // It may have been written after a loss, in the place of a copy.
+                self.own_markers = self.own_markers.map(|count| count + 1);
             }
-            if header.attributes.is_transactional() && self.identities.has_transactions_as(header.producer_id)
-            {
+            if is_in_own_transaction {
                 self.follow_commits(&batch)?;
             }
             if let Some(origin) = self.identities.origin_of(header.producer_id)
@@ -190,25 +190,6 @@ impl<'a> EndSearch<'a> {
         {
             self.committed_end = self.committed_end.max(end);
         }
-        Ok(())
-    }
-
-    /// The first marker of the flow's transactions decides what the search began with. If it aborts, those records are no copies. A
-    /// coordinator also writes a marker to a log that has lost the transaction's records, so a marker may be in the place of a copy.
-    fn on_transactional_batch(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
-        let header = batch.header();
-
-        self.first_transaction = match self.first_transaction {
-            FirstTransaction::Ended => FirstTransaction::Ended,
-            _ if !header.attributes.is_control() => FirstTransaction::Open,
-            before => {
-                let commits = is_commit(batch)?;
-                let is_first = before == FirstTransaction::NotFound { from: header.base_offset };
-                self.own_markers =
-                    self.own_markers.filter(|_| commits).map(|count| count + i64::from(is_first));
-                FirstTransaction::Ended
-            }
-        };
         Ok(())
     }
 
@@ -239,8 +220,7 @@ impl<'a> EndSearch<'a> {
             sequences.set(origin, sequence);
         }
         let is_complete = self.next_offset.is_none_or(|offset| offset >= self.log_end);
-        let own_markers =
-            self.own_markers.filter(|_| is_complete && self.first_transaction != FirstTransaction::Open);
+        let own_markers = self.own_markers.filter(|_| is_complete);
         let extent =
             self.extent.map(|(log_start, leader_end)| LogExtent { log_start, leader_end, own_markers });
         TargetEnd {
@@ -251,6 +231,8 @@ impl<'a> EndSearch<'a> {
             committed_end: self.committed_end,
             foreign_end: self.foreign_end,
             ends_with_marker: self.ends_with_marker,
+            used_serials: self.used_serials,
+            has_retired: false,
         }
     }
 }
@@ -274,6 +256,8 @@ mod tests {
 
     const QUESTION: EndQuestion = EndQuestion {
         generation: 0,
+        producer_serial: 0,
+        retires: false,
         from: 10,
         needs_sequences: true,
         needs_batches: false,
@@ -297,14 +281,16 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_outside_a_transaction_is_not_of_the_transactional_producer() {
-        let mut identities = Identities::new(identity(7));
-        identities.set_transactional(identity(1));
-        let question = EndQuestion { needs_batches: true, needs_extent: true, ..QUESTION };
-        let mut search = EndSearch::new(question, &identities, 11, []);
-        search.on_extent(0, 11);
-        search.on_records(one_record(1, 0, 10)).expect("readable");
-        assert_eq!(search.finish().extent.map(|extent| extent.own_markers), Some(None));
+    fn only_the_present_producer_id_tells_the_sequence() {
+        let identities = Identities::new(identity(7));
+        let [retired, present, stale] = [0, 1, 5].map(|serial| identity(7).with_serial(serial).producer_id);
+        let question = EndQuestion { producer_serial: 1, ..QUESTION };
+        let end =
+            EndSearch::new(question, &identities, 11, [(retired, -1), (present, 14), (stale, 2)]).finish();
+        assert_eq!((end.sequences, end.used_serials), (Sequences::beginning_at(15), vec![0, 1, 5]));
+        let mut search = EndSearch::new(question, &identities, 11, [(retired, -1), (stale, 2)]);
+        search.on_records(one_record(retired, 8, 10)).expect("readable");
+        assert_eq!(search.finish().sequences, Sequences::beginning_at(9));
     }
 
     #[test]

@@ -282,7 +282,10 @@ fn is_data_below(entry: &Entry, offset: i64) -> bool {
 fn producer_of(entry: &Entry) -> BatchProducer {
     let Entry::Closed(batch) = entry else { return NO_PRODUCER };
     let header = batch.header();
-    BatchProducer { producer_id: header.producer_id, is_transactional: header.attributes.is_transactional() }
+    BatchProducer {
+        producer_id: super::Identity::published_id(header.producer_id),
+        is_transactional: header.attributes.is_transactional(),
+    }
 }
 
 #[cfg(test)]

@@ -11,6 +11,9 @@ const ABOVE_ALLOCATED: u64 = (1 << 12) - 1;
 
 /// The bit above those, which JSON still has.
 const MARKER_BIT: u32 = 52;
+/// The remaining bits of a positive id hold its serial number.
+const SERIAL_SHIFT: u32 = 53;
+const SERIALS: u16 = 1 << (63 - SERIAL_SHIFT);
 
 /// The cluster that a record was first produced to, as the flow numbers them. Batches that other flows wrote to the
 /// source keep their origin, so that no replication cycle copies a record back.
@@ -40,6 +43,26 @@ impl Identity {
         producer_id >> ALLOCATED_BITS > 0
     }
 
+    /// The identity that a partition uses after it has retired others. All serial numbers count as the id that the flow has published,
+    /// which is the one with the number 0.
+    pub fn with_serial(self, serial: u16) -> Self {
+        Self { producer_id: self.producer_id | (i64::from(serial % SERIALS) << SERIAL_SHIFT), ..self }
+    }
+
+    /// The producer id of a batch without its serial number. Compare only this with the ids in a state topic.
+    pub fn published_id(producer_id: i64) -> i64 {
+        if producer_id < 0 { producer_id } else { producer_id & ((1 << SERIAL_SHIFT) - 1) }
+    }
+
+    pub(super) fn serial_of(producer_id: i64) -> u16 {
+        u16::try_from(producer_id >> SERIAL_SHIFT).unwrap_or(0)
+    }
+
+    /// All other serial numbers, in the order in which they are used.
+    pub(super) fn serials_after(serial: u16) -> impl Iterator<Item = u16> {
+        (1..SERIALS).map(move |later| (serial % SERIALS + later) % SERIALS)
+    }
+
     /// See [`Identities::of_markers`].
     pub fn for_markers(self) -> Self {
         Self { producer_id: self.producer_id | (1 << MARKER_BIT), ..self }
@@ -62,8 +85,7 @@ impl Identity {
 #[derive(Clone, Debug, Default)]
 pub struct Identities {
     by_origin: Vec<Option<Identity>>,
-    transactional: Option<Identity>,
-    /// Every producer id under which some shard of the flow had written transactions when this one started.
+    /// Every producer id under which some shard of the flow wrote transactions in an earlier release.
     earlier_transactional: BTreeSet<i64>,
 }
 
@@ -100,27 +122,18 @@ impl Identities {
         self.of(Origin::SOURCE).map(Identity::for_markers)
     }
 
-    /// The identity of batches in transactions.
-    pub fn transactional(&self) -> Option<Identity> {
-        self.transactional
-    }
-
     pub(super) fn add_earlier_transactional(&mut self, producer_id: i64) {
         self.earlier_transactional.insert(producer_id);
     }
 
-    /// Whether the flow writes or has written transactions under this producer id.
+    /// Whether the flow has written transactions under this producer id.
     pub(super) fn has_transactions_as(&self, producer_id: i64) -> bool {
         self.earlier_transactional.contains(&producer_id)
-            || self.transactional.is_some_and(|own| own.producer_id == producer_id)
-    }
-
-    pub fn set_transactional(&mut self, identity: Identity) {
-        self.transactional = Some(identity);
     }
 
     /// The origin that writes under a producer id.
     pub fn origin_of(&self, producer_id: i64) -> Option<Origin> {
+        let producer_id = Identity::published_id(producer_id);
         let index = self
             .by_origin
             .iter()
@@ -129,11 +142,15 @@ impl Identities {
     }
 
     /// Whether the flow's records have this producer. Those of a flow without producer ids have none.
-    pub(super) fn writes_records_as(&self, producer_id: i64, is_transactional: bool) -> bool {
-        // A cluster that has lost its metadata gives the transactional producer's id to an application.
-        self.origin_of(producer_id).is_some()
-            || is_transactional && self.transactional.is_some_and(|own| own.producer_id == producer_id)
-            || producer_id < 0 && self.by_origin.is_empty()
+    pub(super) fn writes_records_as(&self, producer_id: i64) -> bool {
+        self.origin_of(producer_id).is_some() || producer_id < 0 && self.by_origin.is_empty()
+    }
+
+    /// The identities of the markers that retire the producer ids of a serial number.
+    pub fn retiring(&self, serial: u16) -> impl Iterator<Item = Identity> {
+        let raised =
+            |own: &Identity| Identity { producer_epoch: own.producer_epoch.saturating_add(1), ..*own };
+        self.by_origin.iter().flatten().map(raised).map(move |identity| identity.with_serial(serial))
     }
 
     /// Origins with their producer ids.

@@ -1,7 +1,7 @@
 //! The decisions of the copy task, as pure state machines: events go in, requests come out, and time is a parameter.
 //!
 //! [`PartitionReplicator`] takes one partition's batches from fetched to acknowledged, and [`LossRules`] decides what it does when records
-//! are lost or refused. [`TransactionCycle`] and [`PositionPublisher`] serve all partitions of a shard. [`StartUp`] comes before
+//! are lost or refused. [`PositionPublisher`] serves all partitions of a shard. [`StartUp`] comes before
 //! all of them, [`FlowProducers`] and [`Intake`] stand between a fetch and a partition, and [`EndSearch`] reads the target's end for it.
 //! The daemon drives them with real connections, and the simulation with its model of two clusters.
 
@@ -36,8 +36,6 @@ mod publishing;
 mod read_replica;
 // How the machines of a shard reach its partitions.
 mod slot;
-// The cycle of a shard's transaction.
-mod transaction;
 // A flow's names at its target.
 mod route;
 // From a claim on a shard to its copy.
@@ -76,12 +74,11 @@ pub use partition::{
 };
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
-    Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, UnansweredRequests, Wants, WriteRules,
-    old_after_ms,
+    Progress, RefusedRecord, RequestRoom, Settings, UnansweredRequests, Wants, WriteRules, old_after_ms,
 };
 pub use position::{
-    Beyond, EmptiedTarget, LogExtent, NoticedLoss, Position, Sequence, Sequences, TargetEnd, WrittenBatch,
-    beyond,
+    Beyond, EmptiedTarget, Layout, LogExtent, NoticedLoss, Position, Sequence, Sequences, TargetEnd,
+    WrittenBatch, beyond,
 };
 pub(crate) use position::{Truncation, TruncationKind};
 pub use provenance::{
@@ -96,7 +93,3 @@ pub use start::{ProducerIdLost, Restored, StartStep, StartUp};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;
 pub use target_loss::{Suspicion, TargetSurvey};
-pub use transaction::{
-    BlockedIds, FailedCommits, TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent,
-    TransactionPacing, TransactionRequest, TransactionalId,
-};

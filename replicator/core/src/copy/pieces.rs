@@ -44,17 +44,6 @@ pub(super) fn evenly(
     split(prepared, &Vec::from_iter((step..records).step_by(step)), limit)
 }
 
-/// All records of a batch but the last, if it has more than one, and the last record.
-pub(super) fn split_last(
-    prepared: &Prepared,
-    limit: DecompressionLimit,
-) -> Result<(Option<Prepared>, Prepared), BatchError> {
-    let others = usize::try_from(prepared.records() - 1).unwrap_or(0);
-    let mut pieces = if others == 0 { Vec::new() } else { split(prepared, &[others], limit)? };
-    let last = pieces.pop().unwrap_or_else(|| prepared.clone());
-    Ok((pieces.pop(), last))
-}
-
 /// The batch in pieces that end before each of `cuts`, which are source offsets.
 pub(super) fn cut(
     prepared: Prepared,

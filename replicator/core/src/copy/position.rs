@@ -2,6 +2,8 @@
 
 // A remote partition that has lost its own records.
 mod emptied;
+// The source offsets of the records beyond the position.
+mod layout;
 // A loss at which the partition has stopped.
 mod noticed_loss;
 // The form in which the state topic keeps a position.
@@ -15,6 +17,7 @@ use strait_wire::ids::Uuid;
 use super::alignment::Alignment;
 use super::identity::Origin;
 pub use emptied::EmptiedTarget;
+pub use layout::Layout;
 pub use noticed_loss::NoticedLoss;
 pub(crate) use noticed_loss::{Truncation, TruncationKind};
 
@@ -106,7 +109,7 @@ pub struct Position {
     pub accepted_fetch: Option<(i64, i32)>,
     /// Next source offset to copy.
     pub source_offset: i64,
-    /// What the next batch is stamped with. Batches in transactions do not count.
+    /// What the next batch is stamped with. Sequences continue when the producer ids change.
     pub sequences: Sequences,
     /// The source offset minus the sequence of the source's own records, as it was when copying began.
     pub sequence_shift: Sequence,
@@ -114,10 +117,12 @@ pub struct Position {
     pub filter_hash: i32,
     /// Everything that was copied is below this target offset.
     pub target_offset: i64,
-    /// The position was committed in a transaction, whose marker is or will be at `target_offset` or behind it.
-    pub marker_follows: bool,
-    /// Records that would need a transaction may follow without one, as long as their source offsets are consecutive.
-    pub continues_by_sequence: bool,
+    /// Selects the producer ids of the records beyond the position; see [`Identity::with_serial`](super::Identity::with_serial).
+    pub producer_serial: u16,
+    /// A request under these ids got no response, and nothing keeps it from arriving yet.
+    pub has_late_requests: bool,
+    /// If there is one, all records beyond the position have the source offsets that it gives.
+    pub layout: Option<Layout>,
     /// The source has, or may have, lost records that were copied, so the remote partition may hold their only copy.
     pub outlives_source: bool,
     pub noticed_loss: NoticedLoss,
@@ -141,8 +146,9 @@ impl Position {
             sequence_shift: Sequence::from_offset(offset),
             filter_hash: 0,
             target_offset: 0,
-            marker_follows: false,
-            continues_by_sequence: false,
+            producer_serial: 0,
+            has_late_requests: false,
+            layout: None,
             outlives_source: false,
             noticed_loss: NoticedLoss::default(),
             emptied: None,
@@ -195,12 +201,17 @@ pub struct TargetEnd {
     pub batches: Option<Vec<WrittenBatch>>,
     /// Only for a partition that keeps its offsets, or whose last look at the end was inconclusive.
     pub extent: Option<LogExtent>,
-    /// The offset behind the last record that the search has found in a committed transaction of the flow, or 0.
+    /// The offset behind the last record that the search has found in a committed transaction of the flow, or 0. Only
+    /// earlier releases wrote these.
     pub committed_end: i64,
     /// The offset behind the last record of another writer that the search has found, or 0.
     pub foreign_end: i64,
     /// The search has read the log's last offset, and found a transaction marker.
     pub ends_with_marker: bool,
+    /// The serial numbers of the flow's producer ids that the leader remembers, whether they are retired or not.
+    pub used_serials: Vec<u16>,
+    /// The producer ids were retired as the question asked, and all in-sync replicas had the markers before the end was read.
+    pub has_retired: bool,
 }
 
 /// What a partition may also need to know of the remote partition.
@@ -210,7 +221,7 @@ pub struct LogExtent {
     /// The leader's log end, with the offsets that are not replicated yet.
     pub leader_end: i64,
     /// The flow's markers beyond the position, if the log was searched to its end and has nobody else's batch there. Of
-    /// the markers of the flow's transactions, only one at the first searched offset counts, and the first transaction must be committed.
+    /// the markers that retire a producer id, only one at the first searched offset counts.
     pub own_markers: Option<i64>,
 }
 
@@ -287,9 +298,7 @@ mod tests {
             log_end,
             batches: None,
             extent: None,
-            committed_end: 0,
-            foreign_end: 0,
-            ends_with_marker: false,
+            ..TargetEnd::default()
         }
     }
 

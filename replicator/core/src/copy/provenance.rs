@@ -37,8 +37,8 @@ impl Verdict {
 
 /// Who wrote a batch, as far as its header tells.
 ///
-/// A flow's transactional id is one that the cluster allocated, and an idempotent producer that has moved here from another cluster can
-/// have the same one. Only the flag tells the two apart.
+/// Earlier releases wrote transactions under an id that the cluster allocated, and an idempotent producer that has moved here from another
+/// cluster can have the same one. Only the flag tells the two apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BatchProducer {
     /// Negative if the batch has no producer.
@@ -310,8 +310,8 @@ fn published_at<'a>(state: &'a State, cluster_id: &str) -> impl Iterator<Item = 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::copy::TransactionalId;
     use crate::copy::testing::{identity, route};
+    use crate::state_record::PRODUCER_SEPARATOR;
 
     const OWN: Verdict = Verdict::Copy(Origin::SOURCE);
 
@@ -392,8 +392,10 @@ mod tests {
     }
 
     fn transactions_back(producer_id: i64) -> Vec<(Key, Value)> {
-        let id = TransactionalId::first_of(&Shard::whole("west--east"));
-        vec![route("west", "east").transactional_producer_record(&id, identity(producer_id))]
+        let (flow, origin_cluster_id) =
+            (format!("west--east{PRODUCER_SEPARATOR}0{PRODUCER_SEPARATOR}{producer_id}"), "west".to_owned());
+        let (_, value) = route("west", "east").producer_record("west", identity(producer_id));
+        vec![(Key::Producer { flow, origin_cluster_id, transactional: true }, value)]
     }
 
     #[test]

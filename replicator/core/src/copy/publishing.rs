@@ -23,6 +23,9 @@ pub struct Publication {
     pub positions: Vec<PositionToStore>,
     /// Last, so that an operator's request is only removed once its effect is stored.
     pub removals: Vec<Key>,
+    /// A partition waits for this write. It counts only if a later read of the state topic finds no newer owner, who would have read the
+    /// positions before it. Workers hand a shard over without waiting for the lease to expire.
+    pub is_awaited: bool,
 }
 
 impl Publication {
@@ -42,9 +45,9 @@ pub struct WriteResult {
 /// What follows a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AfterWrite {
-    /// These partitions were waiting for their positions to be stored, and may fetch again.
+    /// These partitions were waiting for their positions to be stored, and may continue.
     Continue(Vec<usize>),
-    /// A position from before a jump or a commit may still arrive and hide the new one. The shard must restart under a new generation, which makes
+    /// A position from before a jump or a new layout may still arrive and hide the new one. The shard must restart under a new generation, which makes
     /// the state topic ignore it.
     Reload,
 }
@@ -53,34 +56,26 @@ pub enum AfterWrite {
 #[derive(Debug, Default)]
 struct Unstored {
     ledger: Vec<(Key, Value)>,
-    jumped: BTreeSet<usize>,
+    /// Partitions that wait for their position to be stored.
+    awaited: BTreeSet<usize>,
     removals: Vec<Key>,
-}
-
-#[derive(Debug, Default)]
-enum Writer {
-    #[default]
-    Nobody,
-    Publication {
-        positions: Vec<usize>,
-        unstored: Unstored,
-    },
-    Transaction,
 }
 
 /// Decides when the positions of a shard are written to the state topic.
 ///
 /// Changed positions are published at an interval, and at once when a position has jumped or a loss was recorded. There is one write at
-/// a time, and none while a transaction commits, because the last position in the topic is the one that counts. An ordinary position
-/// may be late or missing without harm, since a restart counts what the target has beyond it. That count can't cross a jump, so a
-/// partition that jumped fetches nothing until its position is stored. After a failed write, everything is tried again at the next
-/// interval.
+/// a time, because the last position in the topic is the one that counts. An ordinary position may be late or missing without harm,
+/// since a restart counts what the target has beyond it. That count can't cross a jump, so a partition that jumped fetches nothing
+/// until its position is stored. After a failed write, everything is tried again at the next interval.
 #[derive(Debug, Default)]
 pub struct PositionPublisher {
-    writer: Writer,
+    /// The write that is on its way, with the partitions whose positions it has.
+    writing: Option<(Vec<usize>, Unstored)>,
     /// Lets a shard with many idle partitions skip the search for changed positions.
     has_changes: bool,
     is_due: bool,
+    /// New layouts can be frequent, so they are written without the positions of other partitions.
+    has_new_layouts: bool,
     waiting: Unstored,
 }
 
@@ -117,10 +112,16 @@ impl PositionPublisher {
         let Some(replicator) = partitions.get_mut(index).and_then(PartitionSlot::replicator_mut) else {
             return;
         };
-        replicator.set_awaits_stored_position(true);
+        replicator.await_stored_position();
         replicator.store_again();
-        self.waiting.jumped.insert(index);
+        self.waiting.awaited.insert(index);
         self.publish_now();
+    }
+
+    /// Publishes a position with a new layout now. The partition keeps fetching, and sends what its previous layout has.
+    pub fn store_layout(&mut self, index: usize) {
+        self.waiting.awaited.insert(index);
+        self.has_new_layouts = true;
     }
 
     /// Removes the record of an operator's request, behind the position that results from it.
@@ -135,58 +136,45 @@ impl PositionPublisher {
 
     /// The write to start now, which may be empty. The caller must hold a valid lease, and reports the end to `on_written`.
     pub fn poll(&mut self, partitions: &mut [impl PartitionSlot]) -> Option<Publication> {
-        if !self.is_due || !matches!(self.writer, Writer::Nobody) {
+        if !(self.is_due || self.has_new_layouts) || self.writing.is_some() {
             return None;
         }
-        self.is_due = false;
-        let (positions, mut unstored) =
-            (self.changed_positions(partitions), std::mem::take(&mut self.waiting));
-        self.waiting.jumped =
-            unstored.jumped.extract_if(.., |index| partitions[*index].awaits_refill()).collect();
+        let positions = if self.is_due && std::mem::take(&mut self.has_changes) {
+            changed_positions(0..partitions.len(), partitions)
+        } else {
+            changed_positions(self.waiting.awaited.iter().copied(), partitions)
+        };
+        (self.is_due, self.has_new_layouts) = (false, false);
+        let mut unstored = std::mem::take(&mut self.waiting);
+        self.waiting.awaited =
+            unstored.awaited.extract_if(.., |index| partitions[*index].awaits_refill()).collect();
         let (ledger, removals) = (unstored.ledger.clone(), unstored.removals.clone());
         let indexes = positions.iter().map(|stored| stored.index).collect();
-        self.writer = Writer::Publication { positions: indexes, unstored };
-        Some(Publication { ledger, positions, removals })
+        let is_awaited = !unstored.awaited.is_empty();
+        self.writing = Some((indexes, unstored));
+        Some(Publication { ledger, positions, removals, is_awaited })
     }
 
-    /// The last write of a shard that stops, in place of one that is still on its way. It is empty while a transaction commits, because
-    /// an older position must not follow the committed one.
+    /// The last write of a shard that stops, in place of one that is still on its way.
     pub fn poll_last(&mut self, partitions: &mut [impl PartitionSlot]) -> Publication {
         self.on_written(WriteResult { is_written: false, has_unanswered_position: false }, partitions);
         self.is_due = true;
         self.poll(partitions).unwrap_or_default()
     }
 
-    fn changed_positions(&mut self, partitions: &mut [impl PartitionSlot]) -> Vec<PositionToStore> {
-        if !std::mem::take(&mut self.has_changes) {
-            return Vec::new();
-        }
-        let changed = partitions.iter_mut().enumerate().filter(|(_, slot)| !slot.awaits_refill()).filter_map(
-            |(index, slot)| {
-                let (position, chunks) = slot.replicator_mut()?.take_changed_position()?;
-                Some(PositionToStore { index, position, chunks })
-            },
-        );
-        changed.collect()
-    }
-
     pub fn on_written(&mut self, result: WriteResult, partitions: &mut [impl PartitionSlot]) -> AfterWrite {
-        let (positions, unstored) = match std::mem::take(&mut self.writer) {
-            Writer::Publication { positions, unstored } => (positions, unstored),
-            other => {
-                self.writer = other;
-                return AfterWrite::Continue(Vec::new());
-            }
+        let Some((positions, unstored)) = self.writing.take() else {
+            return AfterWrite::Continue(Vec::new());
         };
         if !result.is_written {
             self.try_again(&positions, unstored, partitions);
             return AfterWrite::Continue(Vec::new());
         }
-        let stored: Vec<usize> = unstored.jumped.difference(&self.waiting.jumped).copied().collect();
+        let stored: Vec<usize> = unstored.awaited.difference(&self.waiting.awaited).copied().collect();
         // A stopped partition writes nothing, and its position is stored again when it continues.
         let will_write =
             |index: &usize| partitions[*index].replicator().is_some_and(|one| !one.state().is_stopped());
-        // A restart that a later commit or jump asks for would make a partition wait for late requests a second time.
+        // A restart that a later layout or jump asks for would make a partition wait for late requests a second time.
         let is_waiting =
             |slot: &_| PartitionSlot::replicator(slot).is_some_and(|one| one.waits_for_late_requests());
         if result.has_unanswered_position
@@ -196,7 +184,7 @@ impl PositionPublisher {
         }
         for index in &stored {
             if let Some(replicator) = partitions[*index].replicator_mut() {
-                replicator.set_awaits_stored_position(false);
+                replicator.on_position_stored();
             }
         }
         AfterWrite::Continue(stored)
@@ -210,24 +198,22 @@ impl PositionPublisher {
         }
         let newer = std::mem::replace(&mut self.waiting, failed);
         self.waiting.ledger.extend(newer.ledger);
-        self.waiting.jumped.extend(newer.jumped);
+        self.waiting.awaited.extend(newer.awaited);
         self.waiting.removals.extend(newer.removals);
         self.has_changes = true;
     }
+}
 
-    /// Reserves the state topic for the positions of a transaction. Returns false while a publication is on its way.
-    pub(super) fn begin_commit(&mut self) -> bool {
-        let is_free = matches!(self.writer, Writer::Nobody);
-        if is_free {
-            self.writer = Writer::Transaction;
-        }
-        is_free
-    }
-
-    /// The partitions have the committed positions. After a commit with an unknown result the reservation is never ended.
-    pub(super) fn end_commit(&mut self) {
-        self.writer = Writer::Nobody;
-    }
+fn changed_positions(
+    indexes: impl Iterator<Item = usize>,
+    partitions: &mut [impl PartitionSlot],
+) -> Vec<PositionToStore> {
+    let changed = indexes.filter_map(|index| {
+        let slot = Some(&mut partitions[index]).filter(|slot| !slot.awaits_refill())?;
+        let (position, chunks) = slot.replicator_mut()?.take_changed_position()?;
+        Some(PositionToStore { index, position, chunks })
+    });
+    changed.collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use super::identity::Identity;
 use super::position::Position;
-use super::transaction::TransactionalId;
 use crate::shares::{Shard, Share};
 use crate::state_record::{Key, Value};
 use crate::topic_partition::TopicPartition;
@@ -19,8 +18,8 @@ pub struct Route {
 }
 
 impl Route {
-    /// The transactional id of a shard. All ids of a flow begin alike, so that one ACL covers them.
-    pub fn transactional_id(&self, shard: &Shard) -> String {
+    /// A name that no other shard has at the target.
+    pub fn name_of(&self, shard: &Shard) -> String {
         let Self { flow, source_cluster_id, .. } = self;
         match shard.share {
             None => format!("strait-{flow}-{source_cluster_id}"),
@@ -31,21 +30,10 @@ impl Route {
     /// The record that publishes the flow's producer id for the records of an origin.
     pub fn producer_record(&self, origin_cluster_id: &str, identity: Identity) -> (Key, Value) {
         let (flow, origin_cluster_id) = (self.flow.clone(), origin_cluster_id.to_owned());
-        (Key::Producer { flow, origin_cluster_id, transactional: false }, self.producer(identity))
-    }
-
-    /// The record that publishes a producer id of a transactional id.
-    ///
-    /// Kafka forgets an unused transactional id, and then gives it a new producer id, while the records of the old one stay in the log.
-    /// So each producer id has a key of its own.
-    pub fn transactional_producer_record(&self, id: &TransactionalId, identity: Identity) -> (Key, Value) {
-        let (flow, origin_cluster_id) =
-            (id.stored_name(identity.producer_id), self.source_cluster_id.clone());
-        (Key::Producer { flow, origin_cluster_id, transactional: true }, self.producer(identity))
-    }
-
-    fn producer(&self, Identity { producer_id, producer_epoch }: Identity) -> Value {
-        Value::Producer { producer_id, producer_epoch, target_cluster_id: self.target_cluster_id.clone() }
+        let (Identity { producer_id, producer_epoch }, target_cluster_id) =
+            (identity, self.target_cluster_id.clone());
+        let value = Value::Producer { producer_id, producer_epoch, target_cluster_id };
+        (Key::Producer { flow, origin_cluster_id, transactional: false }, value)
     }
 
     /// The record of a position that an owner of this `generation` writes. `origins` has the cluster ids by their number.

@@ -9,9 +9,6 @@ pub trait PartitionSlot {
 
     fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator>;
 
-    /// Whether records are queued, or known to be at the source and not fetched yet.
-    fn is_behind(&self) -> bool;
-
     /// Whether the position has moved back after a truncation of the target, and may still need a refill. A restart from it would not
     /// find the truncation again, so it is not stored yet.
     fn awaits_refill(&self) -> bool {
@@ -26,10 +23,6 @@ impl<P: PartitionSlot> PartitionSlot for Option<P> {
 
     fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
         self.as_mut()?.replicator_mut()
-    }
-
-    fn is_behind(&self) -> bool {
-        self.as_ref().is_some_and(P::is_behind)
     }
 
     fn awaits_refill(&self) -> bool {

@@ -7,20 +7,16 @@ use super::partition::Delivery;
 use super::position::Position;
 use super::provenance::FlowProducers;
 use super::route::Route;
-use super::transaction::TransactionalId;
 use crate::shares::Shard;
-use crate::state_record::{Isolation, Key, State, StoredPosition, Value};
+use crate::state_record::{Key, State, StoredPosition, Value};
 use crate::topic_partition::TopicPartition;
 
 /// What the caller of [`StartUp::next_step`] does next.
 #[derive(Debug)]
 pub enum StartStep {
-    /// Read the target's state topic from its beginning into a new state.
-    Read(Isolation),
-    /// Initialize each of these ids, which ends a transaction that it left open. If that fails, the start may continue, because the
-    /// next read waits for every transaction that has positions. The shard must then use no transaction before it has succeeded.
-    EndTransactions(Vec<TransactionalId>),
-    /// Get a producer id from the target, write its [`Route::producer_record`] for the source, and read on with [`Isolation::Committed`].
+    /// Read the target's state topic from its beginning into a new state, with [`Committed`](crate::state_record::Isolation::Committed).
+    Read,
+    /// Get a producer id from the target, write its [`Route::producer_record`] for the source, and read on.
     PublishProducerId,
     /// Write these records to the state topic.
     Write(Vec<(Key, Value)>),
@@ -46,17 +42,15 @@ pub struct Restored {
 #[derive(Clone, Copy, Debug)]
 enum Phase {
     New,
-    ReadOutsideTransactions,
-    EndedTransactions,
-    ReadCommitted,
+    Read,
     PublishedProducerId,
     RenewedPositions,
 }
 
 /// The steps from a new claim on a shard to its copy.
 ///
-/// A predecessor may have left a transaction open that holds positions, so that is ended before positions are read. The flow's producer
-/// id is on the target before it is used. Every step can be repeated: if one fails, the caller drops this value and begins again.
+/// The flow's producer id is on the target before it is used. Every step can be repeated: if one fails, the caller drops this value and
+/// begins again.
 #[derive(Debug)]
 pub struct StartUp {
     shard: Shard,
@@ -72,45 +66,24 @@ impl StartUp {
 
     /// The step that follows the last one. `state` is what the caller has read so far.
     pub fn next_step(&mut self, state: &State) -> Result<StartStep, ProducerIdLost> {
-        if matches!(self.phase, Phase::ReadCommitted | Phase::PublishedProducerId) {
+        if matches!(self.phase, Phase::Read | Phase::PublishedProducerId) {
             self.producers.learn_published(state);
         }
         let (phase, step) = match self.phase {
-            Phase::New => (Phase::ReadOutsideTransactions, StartStep::Read(Isolation::OutsideTransactions)),
-            Phase::ReadOutsideTransactions => {
-                let mut ids = Vec::new();
-                for id in self.transactional_ids(state) {
-                    ids.extend((!ids.contains(&id)).then_some(id));
-                }
-                (Phase::EndedTransactions, StartStep::EndTransactions(ids))
-            }
-            Phase::EndedTransactions => (Phase::ReadCommitted, StartStep::Read(Isolation::Committed)),
-            Phase::ReadCommitted if self.producers.lacks_own_id() => {
+            Phase::New => (Phase::Read, StartStep::Read),
+            Phase::Read if self.producers.lacks_own_id() => {
                 (Phase::PublishedProducerId, StartStep::PublishProducerId)
             }
             Phase::PublishedProducerId if self.producers.lacks_own_id() => return Err(ProducerIdLost),
-            Phase::ReadCommitted | Phase::PublishedProducerId if self.shard.share.is_some() => {
+            Phase::Read | Phase::PublishedProducerId if self.shard.share.is_some() => {
                 (Phase::RenewedPositions, StartStep::Write(self.renewed_positions(state)))
             }
-            Phase::ReadCommitted | Phase::PublishedProducerId | Phase::RenewedPositions => {
+            Phase::Read | Phase::PublishedProducerId | Phase::RenewedPositions => {
                 (self.phase, StartStep::Done(Box::new(self.restored(state))))
             }
         };
         self.phase = phase;
         Ok(step)
-    }
-
-    /// The ids that this shard has ever used. The first shard also ends those of shards that the flow no longer has.
-    fn transactional_ids(&self, state: &State) -> impl Iterator<Item = TransactionalId> {
-        let ids = state.iter().filter_map(|(key, _)| match key {
-            Key::Producer { flow: name, origin_cluster_id, transactional: true }
-                if self.is_source(origin_cluster_id) =>
-            {
-                TransactionalId::from_stored_name(name)
-            }
-            _ => None,
-        });
-        ids.filter(|id| id.shard == self.shard || self.shard.is_first() && self.shard.excludes(&id.shard))
     }
 
     /// The positions under this owner's generation. Whatever an earlier owner of a partition still writes is then older, even if that
@@ -162,10 +135,7 @@ mod tests {
         let mut start = StartUp::new(route("east", "west"), shard.clone(), 5, delivery);
         loop {
             match start.next_step(&state) {
-                Ok(StartStep::Read(isolation)) => steps.push(format!("{isolation:?}")),
-                Ok(StartStep::EndTransactions(ids)) => {
-                    steps.extend(ids.iter().map(|id| format!("end {}", id.name(&route("east", "west")))))
-                }
+                Ok(StartStep::Read) => steps.push("read".to_owned()),
                 Ok(StartStep::PublishProducerId) => steps.push("publish".to_owned()),
                 Ok(StartStep::Write(records)) => steps.push(format!("write {}", records.len())),
                 Ok(StartStep::Done(_)) => return steps,
@@ -177,46 +147,18 @@ mod tests {
     #[test]
     fn a_flow_copies_only_with_a_producer_id_that_it_has_read_back() {
         let whole = Shard::whole("east--west");
-        assert_eq!(
-            steps(&whole, Delivery::Once, Vec::new()),
-            ["OutsideTransactions", "Committed", "publish", "lost"]
-        );
-        assert_eq!(steps(&whole, Delivery::AtLeastOnce, Vec::new()), ["OutsideTransactions", "Committed"]);
+        assert_eq!(steps(&whole, Delivery::Once, Vec::new()), ["read", "publish", "lost"]);
+        assert_eq!(steps(&whole, Delivery::AtLeastOnce, Vec::new()), ["read"]);
     }
 
     #[test]
-    fn the_first_shard_ends_the_transaction_of_an_earlier_split_before_it_reads_positions() {
+    fn each_shard_of_a_split_flow_renews_its_own_positions() {
         let (route, position) = (route("east", "west"), Position::beginning_at(Uuid::ZERO, 0));
         let of =
             |partition| route.position_record(&TopicPartition::new("orders", partition), &position, &[], 1);
-        let earlier = TransactionalId::first_of(&Shard::whole("east--west"));
-        let mut records = vec![route.producer_record("east", identity(1)), of(0), of(1)];
-        records.push(route.transactional_producer_record(&earlier, identity(2)));
-        let all: Vec<_> = Shard::shares("east--west", 2)
-            .map(|shard| steps(&shard, Delivery::Once, records.clone()))
-            .collect();
-        assert_eq!(all[0], ["OutsideTransactions", "end strait-east--west-east", "Committed", "write 1"]);
-        assert_eq!(all[1], ["OutsideTransactions", "Committed", "write 1"]);
-    }
-
-    #[test]
-    fn each_transactional_id_is_initialized_once_however_many_producer_ids_it_had() {
-        let (route, whole) = (route("east", "west"), Shard::whole("east--west"));
-        let of = |spare, producer_id| {
-            route.transactional_producer_record(
-                &TransactionalId { shard: whole.clone(), spare },
-                identity(producer_id),
-            )
-        };
-        let records = vec![route.producer_record("east", identity(1)), of(0, 2), of(1, 3), of(1, 4)];
-        assert_eq!(
-            steps(&whole, Delivery::Once, records),
-            [
-                "OutsideTransactions",
-                "end strait-east--west-east",
-                "end strait-east--west-east-spare-1",
-                "Committed"
-            ]
-        );
+        let records = vec![route.producer_record("east", identity(1)), of(0), of(1)];
+        for shard in Shard::shares("east--west", 2) {
+            assert_eq!(steps(&shard, Delivery::Once, records.clone()), ["read", "write 1"]);
+        }
     }
 }

@@ -11,8 +11,6 @@ use super::route::Route;
 use super::slot::PartitionSlot;
 use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 
-pub(super) const TRANSACTIONAL: Identity = Identity { producer_id: 9, producer_epoch: 0 };
-
 pub(super) fn identity(producer_id: i64) -> Identity {
     Identity { producer_id, producer_epoch: 0 }
 }
@@ -31,10 +29,6 @@ impl PartitionSlot for PartitionReplicator {
     fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
         Some(self)
     }
-
-    fn is_behind(&self) -> bool {
-        self.queued_bytes() > 0
-    }
 }
 
 /// A target partition with so many records, all of them ours.
@@ -44,9 +38,7 @@ pub(super) fn target_with(records: i64) -> TargetEnd {
         log_end: records,
         batches: None,
         extent: None,
-        committed_end: 0,
-        foreign_end: 0,
-        ends_with_marker: false,
+        ..TargetEnd::default()
     }
 }
 
@@ -54,6 +46,7 @@ pub(super) fn target_with(records: i64) -> TargetEnd {
 pub(super) fn running(offset: i64, at_target: i64) -> PartitionReplicator {
     let mut replicator =
         starting(Position { leader_epoch: 0, ..Position::resuming_at(Uuid::ZERO, offset, offset) });
+    replicator.end_wait_for_late_requests(false);
     replicator.on_target_end(&target_with(at_target), 0);
     replicator
 }
@@ -89,13 +82,15 @@ pub(super) fn fetch(replicator: &mut PartitionReplicator, batches: Vec<Prepared>
 
 /// Sends the next batch, and returns whether there was one.
 pub(super) fn send(replicator: &mut PartitionReplicator) -> bool {
-    let mut identities = Identities::new(Identity { producer_id: 7, producer_epoch: 0 });
-    identities.set_transactional(TRANSACTIONAL);
-    replicator.take_outgoing(&identities, true).is_some()
+    let identities = Identities::new(Identity { producer_id: 7, producer_epoch: 0 });
+    replicator.take_outgoing(&identities).is_some()
 }
 
-/// Sends all queued batches, which the target acknowledges from `base_offset` on.
+/// Stores the layout of all queued batches, and sends them. The target acknowledges them from `base_offset` on.
 pub(super) fn write_all(replicator: &mut PartitionReplicator, mut base_offset: i64) {
+    if replicator.take_unstored_layout() {
+        replicator.on_position_stored();
+    }
     while send(replicator) {
         replicator.on_outcome(BatchOutcome::Acked { base_offset }, 0);
         base_offset += 10;

@@ -50,11 +50,6 @@ impl Merging {
         self.recent.push_back(chunk);
     }
 
-    /// Takes over what a fork sealed.
-    pub(super) fn extend(&mut self, fork: Self) {
-        fork.recent.into_iter().for_each(|chunk| self.add(chunk));
-    }
-
     /// The next large chunk, as soon as all its parts are stored.
     pub(super) fn next(&mut self, is_stored: impl Fn(&ChunkPlace) -> bool) -> Option<SealedChunk> {
         let is_due = self.recent.len() >= MERGED

@@ -137,23 +137,6 @@ impl OffsetMap {
         std::iter::from_fn(|| merging.next(|place| sealed.is_stored(place))).collect()
     }
 
-    /// The same map without its chunks, to add what may come to nothing.
-    pub fn fork(&self) -> Self {
-        Self::empty(self.begin, self.open.clone(), self.end)
-    }
-
-    /// Takes over what a fork became. A fork that has restarted replaces the map.
-    pub fn join(&mut self, fork: Self) {
-        let first = fork.sealed.iter().next().map_or(fork.open.from(), |place| place.from);
-        if first == fork.begin && fork.begin != self.begin {
-            *self = fork;
-            return;
-        }
-        self.sealed.extend(fork.sealed);
-        self.merging.extend(fork.merging);
-        (self.open, self.end) = (fork.open, fork.end);
-    }
-
     /// A chunk is stored now. Gives false for one that this map did not seal.
     pub fn set_stored(&mut self, place: ChunkPlace) -> bool {
         if self.merging.take_outstanding(&place) {

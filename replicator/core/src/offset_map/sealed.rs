@@ -50,10 +50,6 @@ impl Index {
         self.0.push(place);
     }
 
-    pub(super) fn extend(&mut self, others: Self) {
-        self.0.extend(others.0);
-    }
-
     pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &ChunkPlace> {
         self.0.iter()
     }

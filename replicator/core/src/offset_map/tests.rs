@@ -425,14 +425,3 @@ proptest! {
         }
     }
 }
-
-#[test]
-fn a_fork_that_has_restarted_replaces_the_map() {
-    let mut map = OffsetMap::new(0, 0);
-    map.push(0, 0, 20).expect("the first run");
-    let mut restarted = OffsetMap::new(5, 0);
-    restarted.push(5, 0, 10).expect("the first run");
-    map.join(restarted);
-    assert_eq!(map.begin(), Bound { source: 5, target: 0 });
-    assert_eq!(map.locate(Upstream::offset(7)), Located::Known(Translation::Exact(Downstream::offset(2))));
-}

@@ -27,8 +27,6 @@ pub struct Prepared {
     /// The source's leader epoch of the batch that it comes from.
     pub leader_epoch: i32,
     pub origin: Origin,
-    /// To be written in a transaction together with the position.
-    pub transactional: bool,
     pub kind: PreparedKind,
     /// A small batch that was opened stays uncompressed until `coalesce` has combined it; then it gets this codec.
     pub deferred: Option<Codec>,
@@ -84,6 +82,12 @@ pub struct SourceRun {
     pub count: i64,
 }
 
+impl SourceRun {
+    pub(crate) fn source_end(&self) -> i64 {
+        self.source_base + self.count
+    }
+}
+
 impl Prepared {
     /// A range of the source that holds nothing to copy.
     pub fn skipped(source_base: i64, source_next: i64, leader_epoch: i32, reason: SkipReason) -> Self {
@@ -112,15 +116,7 @@ impl Prepared {
     }
 
     pub(crate) fn new(source_base: i64, source_next: i64, leader_epoch: i32, kind: PreparedKind) -> Self {
-        Self {
-            source_base,
-            source_next,
-            leader_epoch,
-            origin: Origin::SOURCE,
-            transactional: false,
-            kind,
-            deferred: None,
-        }
+        Self { source_base, source_next, leader_epoch, origin: Origin::SOURCE, kind, deferred: None }
     }
 
     /// `None` for a range without data.
@@ -139,8 +135,7 @@ impl Prepared {
     /// Whether both may become one batch. Batches of different origins keep their producer ids apart. Those of different leader epochs
     /// stay apart too, because a truncation of the source is looked for where an epoch begins.
     pub(crate) fn may_join(&self, other: &Self) -> bool {
-        (self.origin, self.transactional, self.leader_epoch)
-            == (other.origin, other.transactional, other.leader_epoch)
+        (self.origin, self.leader_epoch) == (other.origin, other.leader_epoch)
     }
 
     pub(crate) fn is_gap(&self) -> bool {
@@ -152,6 +147,16 @@ impl Prepared {
         match &self.kind {
             PreparedKind::Data { batch, .. } => i64::from(batch.header().records_count),
             PreparedKind::Skipped(_) => 0,
+        }
+    }
+
+    /// The source offset behind its last record.
+    pub(crate) fn records_end(&self) -> i64 {
+        match &self.kind {
+            PreparedKind::Data { offsets: SourceOffsets::Listed(listed), .. } => {
+                listed.last().map_or(self.source_base, |last| last + 1)
+            }
+            PreparedKind::Data { .. } | PreparedKind::Skipped(_) => self.source_base + self.records(),
         }
     }
 

@@ -61,13 +61,17 @@ impl Writer {
         self.bytes(value.as_bytes());
     }
 
-    pub(crate) fn bytes(&mut self, value: &[u8]) {
-        let mut length = value.len();
+    /// A number in as few bytes as it needs.
+    pub(crate) fn length(&mut self, mut length: u64) {
         while length >= 0x80 {
             self.0.put_u8((length & 0x7f) as u8 | 0x80);
             length >>= 7;
         }
         self.0.put_u8((length & 0x7f) as u8);
+    }
+
+    pub(crate) fn bytes(&mut self, value: &[u8]) {
+        self.length(value.len() as u64);
         self.0.put_slice(value);
     }
 
@@ -179,7 +183,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn length(&mut self) -> Result<u64, StateRecordError> {
+    pub(crate) fn length(&mut self) -> Result<u64, StateRecordError> {
         let at = self.at;
         let mut value = 0u64;
         for index in 0..LONGEST_LENGTH {

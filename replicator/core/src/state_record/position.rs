@@ -39,8 +39,10 @@ pub struct StoredPosition {
     pub accepted_fetch: Option<(i64, i32)>,
     pub sequence_shift: i32,
     pub filter_hash: i32,
-    pub marker_follows: bool,
-    pub continues_by_sequence: bool,
+    pub producer_serial: u16,
+    pub has_late_requests: bool,
+    /// Empty if there is none.
+    pub layout: Bytes,
     pub outlives_source: bool,
     pub noticed_loss: NoticedLoss,
     pub emptied: Option<EmptiedTarget>,
@@ -68,8 +70,9 @@ impl StoredPosition {
         });
         out.i32(self.sequence_shift);
         out.i32(self.filter_hash);
-        out.bool(self.marker_follows);
-        out.bool(self.continues_by_sequence);
+        out.i16(self.producer_serial.cast_signed());
+        out.bool(self.has_late_requests);
+        out.bytes(&self.layout);
         out.bool(self.outlives_source);
         write_loss(out, self.noticed_loss);
         out.option(self.emptied, |out, emptied| {
@@ -96,8 +99,9 @@ impl StoredPosition {
             accepted_fetch: input.option(|input| Ok((input.i64()?, input.i32()?)))?,
             sequence_shift: input.i32()?,
             filter_hash: input.i32()?,
-            marker_follows: input.bool()?,
-            continues_by_sequence: input.bool()?,
+            producer_serial: input.i16()?.cast_unsigned(),
+            has_late_requests: input.bool()?,
+            layout: Bytes::copy_from_slice(input.bytes()?),
             outlives_source: input.bool()?,
             noticed_loss: read_loss(input)?,
             emptied: input.option(|input| {

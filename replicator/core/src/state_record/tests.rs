@@ -30,8 +30,9 @@ fn position_value() -> Value {
         accepted_fetch: Some((256, 8)),
         sequence_shift: 1,
         filter_hash: 2,
-        marker_follows: true,
-        continues_by_sequence: false,
+        producer_serial: 258,
+        has_late_requests: true,
+        layout: Bytes::from_static(&[0xef]),
         outlives_source: true,
         noticed_loss: NoticedLoss {
             lost_from: Some(3),
@@ -197,7 +198,7 @@ fn values_have_golden_bytes() {
                 + "02abcd"
                 + "010174"
                 + "01000000000000010000000008"
-                + "0000000100000002010001"
+                + "000000010000000201020101ef01"
                 + "01000000000000000300"
                 + "0100000000000000040000000502"
                 + "010100000000000000060000000000000007"

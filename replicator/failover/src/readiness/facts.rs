@@ -354,8 +354,6 @@ pub struct ReverseFlow {
     pub way_back: WayBack,
     /// The permissions that Strait needs for it and does not have, each with its cluster.
     pub lacks: Known<Vec<String>>,
-    /// It would use transactions, and the source is known to offer none.
-    pub lacks_transactions: bool,
 }
 
 impl ClusterFacts {

@@ -137,12 +137,7 @@ fn well() -> Facts {
         }),
         disks: Ok(vec![disk(50)]),
         other_writers: Ok(Vec::new()),
-        reverse: ReverseFlow {
-            is_derived: true,
-            way_back: WayBack::Inverse,
-            lacks: Ok(Vec::new()),
-            lacks_transactions: false,
-        },
+        reverse: ReverseFlow { is_derived: true, way_back: WayBack::Inverse, lacks: Ok(Vec::new()) },
         next_step_if_inactive: None,
         gateway: None,
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use bytes::Bytes;
+use strait_replicator_core::copy::Identity;
 use strait_wire::batch::{BatchError, ClosedBatch, Decompressor, RecordView};
 
 use super::buckets::At;
@@ -101,8 +102,8 @@ impl LastValues {
             let (view, behind) = RecordView::read(&header, index, rest)?;
             rest = behind;
             let time = time_of(&header, &view, self.times);
-            let (key, last) =
-                last_of(&view, header.producer_id, time, self.times).ok_or(BatchError::InvalidRecord {
+            let (key, last) = last_of(&view, Identity::published_id(header.producer_id), time, self.times)
+                .ok_or(BatchError::InvalidRecord {
                     base_offset: header.base_offset,
                     index,
                     what: "key, value or headers",

@@ -7,7 +7,7 @@ use strait_replicator_core::copy::Route;
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::TopicFilter;
 
-use super::{Configuration, Delivery, Flow, NAME_CHARACTERS, Offsets, Problem, Rename, is_name, problem};
+use super::{Configuration, Delivery, Flow, NAME_CHARACTERS, Problem, Rename, is_name, problem};
 
 /// Everything that is wrong with aliases, separators and remote names.
 pub(super) fn validate(configuration: &Configuration, problems: &mut Vec<Problem>) {
@@ -92,40 +92,6 @@ fn is_one_cluster(configuration: &Configuration, flow: &Flow) -> bool {
 }
 
 impl Flow {
-    /// Says how this flow can copy to a target that has no transactions.
-    pub fn advice_without_transactions(&self) -> String {
-        let tables = &self.topic_settings;
-        // What `at_least_once` rules out: whether the flow uses it, what it does, its key and the value that ends it, and whether a table sets it.
-        let conflicts = [
-            (
-                self.may_keep_offsets(),
-                "keep offsets",
-                "offsets",
-                "translated",
-                tables.iter().any(|table| table.offsets == Some(Offsets::Same)),
-            ),
-            (
-                self.may_follow_deletions() && kept_name(self).is_none(),
-                "follow deletions",
-                "follow_deletions_after_ms",
-                "0",
-                tables.iter().any(|table| table.follow_deletions_after_ms > Some(0)),
-            ),
-        ];
-        let (mut costs, mut removals, mut settings) = (String::new(), String::new(), String::new());
-        for (_, feature, key, value, is_in_tables) in conflicts.into_iter().filter(|(is_used, ..)| *is_used) {
-            costs += &format!("and no longer {feature}, ");
-            settings += &format!(" {key}={value}");
-            if is_in_tables {
-                removals += &format!("remove `{key}` from `topic_settings` and ");
-            }
-        }
-        format!(
-            "To copy without transactions, {costs}{removals}run `strait flow update {} delivery=at_least_once{settings}`",
-            self.id()
-        )
-    }
-
     /// Whether the flow's batches carry its producer id. If topics keep their names, nothing else shows a flow in the opposite direction
     /// which records are copies.
     pub fn has_producer_id(&self) -> bool {
@@ -199,24 +165,4 @@ fn literal(pattern: &str) -> Option<String> {
     let name = pattern.replace(r"\.", ".");
     let is_plain = !pattern.replace(r"\.", "").contains('.') && !pattern.is_empty() && is_name(&name);
     is_plain.then_some(name)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_advice_without_transactions_ends_what_rules_out_at_least_once() {
-        let cases = [
-            (Offsets::Translated, 0, ""),
-            (Offsets::Same, 0, " offsets=translated"),
-            (Offsets::Same, 1, " offsets=translated follow_deletions_after_ms=0"),
-        ];
-        for (offsets, delay_ms, settings) in cases {
-            let mut flow = Flow::new("east", "west");
-            (flow.offsets, flow.follow_deletions_after_ms) = (offsets, delay_ms);
-            let advice = flow.advice_without_transactions();
-            assert!(advice.ends_with(&format!("delivery=at_least_once{settings}`")), "{advice}");
-        }
-    }
 }

@@ -67,7 +67,7 @@ pub use acls::{
     AccessTestError, acl_as_request, lacks_authorizer, listed_acls, subnet_support, test_own_access,
     topic_acls,
 };
-pub use copy::{offers_transactions, padding_codec, records_beyond};
+pub use copy::{padding_codec, records_beyond};
 pub use emptied_source::is_source_emptied;
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;

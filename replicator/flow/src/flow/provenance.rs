@@ -259,7 +259,7 @@ impl Provenance {
         if ways_back.is_empty() {
             return Ok(BTreeSet::new());
         }
-        // A transactional flow commits its positions together with its records.
+        // Earlier releases committed positions in transactions.
         let mut view = StateView::of_positions();
         self.source_state.catch_up(&mut view, Isolation::Committed).await?;
         let refilled = view.state.iter().filter_map(|record| match record {

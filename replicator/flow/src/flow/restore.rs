@@ -2,11 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-use strait_client::Cluster;
-use strait_replicator_core::copy::{
-    FlowProducers, Identity, Position, Restored, StartStep, StartUp, StoredLoss, TransactionalId,
-};
+use strait_replicator_core::copy::{FlowProducers, Position, Restored, StartStep, StartUp, StoredLoss};
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic, State, Value};
@@ -14,8 +10,6 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, warn};
 
 use super::acls::MadeAcls;
-use super::copy::lost_markers::{CopiedUntil, OpenTransactions};
-use super::copy::{Coordinator, Fencing};
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, publish_producer_id};
 use crate::configuration::Flow;
@@ -34,8 +28,6 @@ pub(super) struct Loaded {
     pub(super) chunks: StoredChunks,
     /// The state topic's beginning is gone: partitions without a position may have had one.
     pub(super) has_lost_positions: bool,
-    /// The transactional ids under which the previous owner could not be fenced.
-    pub(super) unfenced: Vec<TransactionalId>,
     /// The producer ids and feeds of all flows at the target, from where they can be followed.
     pub(super) writers: StateView,
 }
@@ -47,7 +39,7 @@ pub(super) async fn load(
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
 ) -> Result<Loaded, StateError> {
-    let (Restored { producers, mut positions, losses }, view, fencings) =
+    let (Restored { producers, mut positions, losses }, view) =
         start_up(state, flow, (shard, generation), ends).await?;
     for (name, position) in &positions {
         say_unreadable_map(&flow.id(), name, &position.map);
@@ -57,15 +49,6 @@ pub(super) async fn load(
     let (acls, principals) = made_of(&view.state, shard, ends);
     let recorded = remote_topics_of(&view.state, &flow.id(), ends);
     name_remote_topics(&mut positions, &recorded, &ends.source_cluster_id);
-    let (mut fenced, mut unfenced) = (Vec::new(), Vec::new());
-    for fencing in fencings {
-        match fencing {
-            Fencing::Done(coordinator, identity) => fenced.push((*coordinator, identity)),
-            Fencing::Blocked => {}
-            Fencing::Failed(id) => unfenced.push(id),
-        }
-    }
-    write_lost_markers(&ends.target, &flow.id(), &fenced, &positions).await;
     let remote_topics = if shard.is_first() { recorded } else { BTreeMap::new() };
     Ok(Loaded {
         producers,
@@ -76,66 +59,35 @@ pub(super) async fn load(
         remote_topics,
         chunks,
         has_lost_positions: view.has_gap,
-        unfenced,
         writers: view.into_producers(),
     })
 }
 
-/// Ends the transactions of the `fenced` identities that are still open in a remote partition.
-async fn write_lost_markers(
-    target: &Cluster,
-    flow: &str,
-    fenced: &[(Coordinator, Identity)],
-    positions: &BTreeMap<TopicPartition, Position>,
-) {
-    if fenced.is_empty() {
-        return;
-    }
-    let copied_until = CopiedUntil::from_iter(positions.iter().filter_map(|(name, position)| {
-        Some(((position.remote_topic.as_deref()?.to_owned(), name.partition), position.target_offset))
-    }));
-    let open = OpenTransactions::find(target, flow, copied_until).await;
-    for (coordinator, identity) in fenced {
-        if let Err(error) = open.end(coordinator, *identity).await {
-            warn!(flow, %error, "failed to write transaction markers that the target has lost; run `strait flow restart` when it answers again");
-        }
-    }
-}
-
-/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic, and what has become of
-/// the transactional ids of earlier owners.
+/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic.
 async fn start_up(
     state: &StateTopic,
     flow: &Flow,
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
-) -> Result<(Restored, StateView, Vec<Fencing>), StateError> {
-    let (route, mut view, mut fencings) = (ends.route(flow), StateView::default(), Vec::new());
+) -> Result<(Restored, StateView), StateError> {
+    let (route, mut view) = (ends.route(flow), StateView::default());
     let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.copy_delivery());
     loop {
         let step = start.next_step(&view.state);
         match step.map_err(|lost| StateError::Lost { topic: state.name(), reason: lost.to_string() })? {
-            StartStep::Read(isolation) => {
-                view = match isolation {
-                    Isolation::Committed => state.view_for_start(shard),
-                    Isolation::OutsideTransactions => StateView::without_positions(),
-                };
-                state.catch_up(&mut view, isolation).await?;
-                if isolation == Isolation::Committed {
-                    check(&view, state, flow, shard)?;
-                    keep(&view, state, shard).await?;
-                }
-            }
-            StartStep::EndTransactions(ids) => {
-                let fence = |id| Coordinator::new(&ends.target, state, &route, id).try_to_fence();
-                fencings = join_all(ids.into_iter().map(fence)).await;
+            StartStep::Read => {
+                view = state.view_for_start(shard);
+                // An earlier release may have left positions in an open transaction, which its coordinator ends after 20 s.
+                state.catch_up(&mut view, Isolation::Committed).await?;
+                check(&view, state, flow, shard)?;
+                keep(&view, state, shard).await?;
             }
             StartStep::PublishProducerId => {
                 let view = (&mut view, Isolation::Committed);
                 publish_producer_id(&route, &route.source_cluster_id, &ends.target, state, view).await?;
             }
             StartStep::Write(records) => state.write(records).await?,
-            StartStep::Done(restored) => return Ok((*restored, view, fencings)),
+            StartStep::Done(restored) => return Ok((*restored, view)),
         }
     }
 }

@@ -11,16 +11,14 @@ mod shared;
 // Its tasks, on clusters that are ready.
 mod start;
 
-use std::cell::RefCell;
 use std::io;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::{ClientError, Cluster};
-use strait_replicator_core::copy::{FailedCommits, StateName};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -118,7 +116,6 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
     let mut parts = parts.clone();
     let shard = parts.shard.clone();
     let shard = &shard;
-    let failed_commits = Rc::new(RefCell::new(FailedCommits::default()));
     while !*shutdown.borrow() {
         let settings = parts.settings.borrow_and_update().clone();
         parts.flow = (*settings.flow).clone();
@@ -131,7 +128,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
             }
             continue;
         }
-        match parts.attempt(settings, failed_commits.clone(), &mut shutdown).await {
+        match parts.attempt(settings, &mut shutdown).await {
             // It was told to, or starts again with other settings.
             Ok(CopyTaskEnd::Stopped { .. }) if *shutdown.borrow() => return Ended::Stopped,
             Ok(CopyTaskEnd::Stopped { .. }) => {
@@ -162,7 +159,6 @@ impl ShardContext {
     async fn attempt(
         &self,
         settings: FlowSettings,
-        failed_commits: Rc<RefCell<FailedCommits>>,
         shutdown: &mut watch::Receiver<bool>,
     ) -> Result<CopyTaskEnd, StartError> {
         let (mut newer, mut told, started_with) = (self.settings.clone(), shutdown.clone(), settings.clone());
@@ -186,7 +182,7 @@ impl ShardContext {
             return Ok(CopyTaskEnd::Stopped { is_clean });
         }
         let started = tokio::select! {
-            started = start::start(self, clusters, &ownership, failed_commits) => started?,
+            started = start::start(self, clusters, &ownership) => started?,
             () = &mut ended => {
                 let is_clean = ownership.follows_clean_stop;
                 ownership.release(is_clean).await;
@@ -245,7 +241,7 @@ impl Running {
             // Fenced: the copy task sees it by its lease and ends without a drain.
             () = ownership.keep(changes) => copy.await,
         };
-        // An instance that takes over fences our transactions too, which may be seen first.
+        // Another instance may have taken over meanwhile.
         if end == CopyTaskEnd::MustReload && ownership.is_fenced().await {
             end = CopyTaskEnd::Fenced;
         }

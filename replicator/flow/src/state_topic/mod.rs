@@ -13,7 +13,7 @@ mod read;
 mod published;
 // Writing lost records again.
 mod recovery;
-// Writing records, outside of transactions and in them.
+// Writing records.
 mod write;
 
 use std::sync::atomic::AtomicBool;

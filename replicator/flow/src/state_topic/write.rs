@@ -1,14 +1,11 @@
-//! Writing records. Outside of transactions a write is repeated until it is done: the same record twice does no harm.
+//! Writing records. A write is repeated until it is done: the same record twice does no harm.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use strait_client::{ClientError, ProduceOutcome, ProducerIdentity, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::copy::Sequence;
+use strait_client::{ClientError, ProduceOutcome};
 use strait_replicator_core::state_record::{Key, Value};
-use strait_wire::batch::{ClosedBatch, Stamp};
-use strait_wire::error_code::ErrorCode;
-use strait_wire::message::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use strait_wire::batch::ClosedBatch;
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 use tracing::warn;
@@ -59,66 +56,6 @@ impl StateTopic {
         let mut records = encoded(records);
         records.extend(removed.iter().map(|key| (key.encode(), None)));
         self.write_within(&records, WRITE_DEADLINE).await
-    }
-
-    /// Writes records into an open transaction that the topic is part of. Not repeated: the transaction fails instead.
-    pub(crate) async fn write_in_transaction(
-        &self,
-        transactional_id: &str,
-        identity: ProducerIdentity,
-        sequence: Sequence,
-        records: &[(Key, Value)],
-    ) -> Result<(), StateError> {
-        let leader = self.leader_for_writes().await?;
-        let (records, mut next) = (encoded(records), sequence);
-        let mut rest = &records[..];
-        while let Some((records, behind)) = self.batch_limit.next(rest) {
-            let stamp = Stamp {
-                producer_id: identity.producer_id,
-                producer_epoch: identity.producer_epoch,
-                base_sequence: next.value(),
-                transactional: true,
-            };
-            let produced = self.produce_in_transaction(&leader, transactional_id, stamp, records);
-            let code = self.while_leader_stays(produced).await??;
-            if is_too_large(code) {
-                // The broker wrote nothing of it, so that its sequence is still the next.
-                self.lower_limit(records)?;
-            } else if code.is_ok() {
-                next = next.advance(records.len() as i64);
-                rest = behind;
-            } else {
-                return Err(StateError::Refused { code });
-            }
-        }
-        Ok(())
-    }
-
-    async fn produce_in_transaction(
-        &self,
-        leader: &Leader,
-        transactional_id: &str,
-        stamp: Stamp,
-        records: &[KeyedRecord],
-    ) -> Result<ErrorCode, StateError> {
-        let stamped = self.batch(records)?.restamp(stamp);
-        let data = PartitionProduceData { index: STATE_PARTITION, records: Some(stamped.into()) };
-        let request = ProduceRequest {
-            transactional_id: Some(transactional_id.to_owned()),
-            acks: -1,
-            timeout_ms: i32::try_from(PRODUCE_TIMEOUT.as_millis()).unwrap_or(i32::MAX),
-            topic_data: vec![TopicProduceData {
-                name: self.name().to_owned(),
-                partition_data: vec![data],
-                ..TopicProduceData::default()
-            }],
-        };
-        let version = leader.connection.version_of::<ProduceRequest>()?;
-        let version = version.min(TRANSACTIONAL_PRODUCE_VERSION);
-        let response = leader.connection.call_at(&request, version).await?;
-        let answers = response.responses.into_iter().flat_map(|topic| topic.partition_responses);
-        let answer = answers.into_iter().next().ok_or(StateError::Missing)?;
-        Ok(ErrorCode(answer.error_code))
     }
 
     /// Writes each batch, and tries one again until so much time has passed with it.

@@ -27,8 +27,6 @@ mod schemas;
 mod selection;
 // The documented limits of managed services.
 mod services;
-// Whether a target has transactions.
-mod transactions;
 
 use std::collections::BTreeMap;
 
@@ -123,15 +121,9 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         report.findings.extend(limits_of_flow(flow, &clusters, !options.skips_failover && !has_reverse));
         if let Some(target) = clusters.get(&flow.target) {
             report.findings.extend(too_few_brokers(flow, &target.connected));
-            report.findings.extend(transactions::check(flow, &target.connected).await);
         } else {
-            let what = "whether the target has enough brokers and offers transactions";
-            report.findings.push(Finding::untested(
-                &flow.id(),
-                "transactions",
-                what,
-                &unanswered(&flow.target),
-            ));
+            let what = "whether the target has enough brokers";
+            report.findings.push(Finding::untested(&flow.id(), "broker", what, &unanswered(&flow.target)));
         }
         if let Some((source, target)) = clusters.get(&flow.source).zip(clusters.get(&flow.target)) {
             report.findings.extend(authorizers::check(flow, [&source.connected, &target.connected]).await);
@@ -204,7 +196,6 @@ fn limits_of_flow(flow: &Flow, clusters: &BTreeMap<String, Reached>, derives_way
         findings.extend(source.service.and_then(|service| service.as_source(flow)));
         if derives_way_back {
             findings.extend(source.service.and_then(|service| service.on_way_back(flow)));
-            findings.extend(transactions::on_way_back(flow, source));
         }
     }
     if let Some(Reached { connected: target, .. }) = clusters.get(&flow.target) {

@@ -67,7 +67,6 @@ impl Resources<'_> {
             ResourceType::Cluster => "--cluster",
             ResourceType::Topic => "--topic",
             ResourceType::Group => "--group",
-            ResourceType::TransactionalId => "--transactional-id",
         }
     }
 
@@ -198,11 +197,6 @@ mod tests {
             (ResourceType::Topic, Operation::Write, "DescribeTopic, WriteData on the topic a"),
             (ResourceType::Topic, Operation::Create, "CreateTopic, DescribeTopic on the topic a"),
             (ResourceType::Group, Operation::Read, "AlterGroup, DescribeGroup on the group a"),
-            (
-                ResourceType::TransactionalId,
-                Operation::Write,
-                "AlterTransactionalId, DescribeTransactionalId on the transactional id a",
-            ),
             (
                 ResourceType::Cluster,
                 Operation::DescribeConfigs,

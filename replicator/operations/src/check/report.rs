@@ -22,7 +22,7 @@ pub struct Finding {
     pub level: Level,
     /// The alias of a cluster, or the id of a flow.
     pub subject: String,
-    /// `connection`, `broker`, `topics`, `schemas`, `permissions`, `transactions`, `offsets`, `features`, `service` or `gateway`.
+    /// `connection`, `broker`, `topics`, `schemas`, `permissions`, `offsets`, `features`, `service` or `gateway`.
     pub check: &'static str,
     pub found: String,
     /// A command or an instruction that removes the problem.

@@ -106,7 +106,7 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
         own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
         copied,
     });
-    // The user may have given up equal offsets on the way back, because its target has no transactions.
+    // The user may have given the way back a `delivery` that rules out equal offsets.
     let flow =
         if reverse.delivery == Delivery::ExactlyOnce { flow.clone() } else { with_translated_offsets(flow) };
     reverse = with_topic_settings(reverse, &flow, &names, copied)?;

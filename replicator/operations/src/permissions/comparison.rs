@@ -121,7 +121,6 @@ pub(crate) fn called(resource_type: ResourceType, is_prefixed: bool, count: usiz
         ResourceType::Cluster => return "the cluster".to_owned(),
         ResourceType::Topic => "topic",
         ResourceType::Group => "group",
-        ResourceType::TransactionalId => "transactional id",
     };
     match (is_prefixed, count) {
         (true, _) => format!("the {noun}s with the prefix {names}"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary_topic};
-use strait_replicator_flow::configuration::{Delivery, Flow, OffsetSyncs, OnRefused, Rename};
+use strait_replicator_flow::configuration::{Flow, OffsetSyncs, OnRefused, Rename};
 use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
 
 use Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
@@ -30,7 +30,6 @@ pub(crate) enum ResourceType {
     Cluster,
     Topic,
     Group,
-    TransactionalId,
 }
 
 /// A name to test, and the prefix for which an ACL is better granted, so that it covers later names too.
@@ -128,7 +127,7 @@ impl At<'_> {
         purpose: &'static str,
     ) {
         // A made-up topic or group only suggests that real ones are hidden.
-        let is_guess = name.is_sample() && resource_type != ResourceType::TransactionalId;
+        let is_guess = name.is_sample();
         self.needs.extend(operations.iter().map(|operation| Need {
             cluster: self.cluster.to_owned(),
             resource_type,
@@ -286,15 +285,6 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
             "testing whether the target can preserve offsets",
         );
     }
-    if flow.delivery != Delivery::AtLeastOnce {
-        let ids = Name::below(&format!("strait-{}-", flow.id()));
-        target.add(
-            ResourceType::TransactionalId,
-            &ids,
-            &[Write],
-            "copying old and compacted records exactly once",
-        );
-    }
     let of_topics = flow.topic_settings.iter().filter_map(|table| table.on_refused);
     if of_topics.chain([flow.on_refused]).any(|policy| policy == OnRefused::DeadLetter) {
         target.add(
@@ -377,7 +367,6 @@ mod tests {
         flow.checkpoints = false;
         flow.offset_syncs = OffsetSyncs::Off;
         flow.heartbeat_interval_ms = 0;
-        flow.delivery = Delivery::AtLeastOnce;
         let mut needs = lines(|setup| of_flow(&flow, &selected("orders"), setup));
         needs.retain(|line| !line.contains("__strait_"));
         let expected = [

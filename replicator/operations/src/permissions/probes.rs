@@ -1,19 +1,17 @@
 //! Asks a broker what the principal may do, with requests that change nothing.
 //!
-//! Metadata reports the authorized operations of the cluster and of topics, including topics that do not exist (KIP-430). For groups
-//! and transactional ids the probe is a request that is certain to fail: a broker authorizes it before it looks at anything else, so
+//! Metadata reports the authorized operations of the cluster and of topics, including topics that do not exist (KIP-430). For groups,
+//! the probe is a request that is certain to fail: a broker authorizes it before it looks at anything else, so
 //! any other error proves the permission, even on a broker that is not the coordinator.
 
 use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
 use strait_client::{Cluster, Connection, ConnectionError};
-use strait_replicator_flow::flow::offers_transactions;
 use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::describe_acls::DescribeAclsRequest;
 use strait_wire::message::describe_groups::DescribeGroupsRequest;
-use strait_wire::message::end_txn::EndTxnRequest;
 use strait_wire::message::heartbeat::HeartbeatRequest;
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
@@ -41,7 +39,6 @@ pub(crate) fn can_be_granted(need: &Need, connection: &Connection) -> bool {
         ResourceType::Cluster => {
             need.operation == Operation::Describe || connection.version_of::<DescribeAclsRequest>().is_ok()
         }
-        ResourceType::TransactionalId => offers_transactions(connection),
         ResourceType::Topic | ResourceType::Group => true,
     }
 }
@@ -95,29 +92,18 @@ pub(crate) async fn ask(connection: &Connection, needs: &[&Need]) -> Answers {
             }
         }
     }
-    let mut probes = Vec::new();
-    for resource_type in [ResourceType::Group, ResourceType::TransactionalId] {
-        probes.extend(named(resource_type).into_iter().map(|name| probe(connection, resource_type, name)));
-    }
+    let probes = Vec::from_iter(named(ResourceType::Group).into_iter().map(|name| probe(connection, name)));
     answers.extend(stream::iter(probes).buffer_unordered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
     answers
 }
 
-/// The access to a group or to a transactional id.
-async fn probe(
-    connection: &Connection,
-    resource_type: ResourceType,
-    name: &str,
-) -> ((ResourceType, String), Access) {
-    let bits = match resource_type {
-        ResourceType::Group => of_group(connection, name).await,
-        _ => of_transactional_id(connection, name).await,
-    };
-    let access = bits.map_or_else(
+/// The access to a group.
+async fn probe(connection: &Connection, name: &str) -> ((ResourceType, String), Access) {
+    let access = of_group(connection, name).await.map_or_else(
         |error| Access::Unknown(error.to_string()),
         |bits| Access::Operations { bits, exists: false },
     );
-    ((resource_type, name.to_owned()), access)
+    ((ResourceType::Group, name.to_owned()), access)
 }
 
 async fn of_topics_and_cluster(connection: &Connection, topics: &[&str]) -> Result<Answers, String> {
@@ -173,15 +159,4 @@ async fn of_group(connection: &Connection, group: &str) -> Result<i32, Connectio
     };
     let read = bit_unless_refused(Operation::Read, connection.call(&heartbeat).await?.error_code);
     Ok(read | described.first().map_or(0, |group| bit_unless_refused(Operation::Describe, group.error_code)))
-}
-
-/// The id is made up, so it has no transaction that this could end.
-async fn of_transactional_id(connection: &Connection, id: &str) -> Result<i32, ConnectionError> {
-    let request = EndTxnRequest {
-        transactional_id: id.to_owned(),
-        producer_id: -1,
-        producer_epoch: -1,
-        committed: false,
-    };
-    Ok(bit_unless_refused(Operation::Write, connection.call(&request).await?.error_code))
 }

@@ -291,6 +291,11 @@ impl Partition {
         read.filter(|(_, item)| item.fate == Fate::Counts).map(|(at, item)| (*at, item.id, item.producer_id))
     }
 
+    /// What a reader with `read_uncommitted` gets: record and offset.
+    pub(crate) fn uncommitted(&self) -> impl Iterator<Item = (RecordId, i64)> + '_ {
+        self.items.range(..self.high_watermark).map(|(at, item)| (item.id, *at))
+    }
+
     /// The same of what is in an open transaction, too, from the end on.
     pub(crate) fn before(&self, offset: i64) -> impl Iterator<Item = (i64, RecordId)> + '_ {
         let before = self.items.range(..offset).rev().filter(|(_, item)| item.fate != Fate::Aborted);

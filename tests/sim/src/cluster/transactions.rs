@@ -89,13 +89,6 @@ impl Cluster {
         outcome.response.map(drop)
     }
 
-    /// The same request arrives once more, as from a connection that was given up.
-    pub(crate) fn end_again(&self, transactional_id: String, producer: ProducerIdentity) {
-        self.later(self.executor.between(1, 400), move |cluster| {
-            let _ = cluster.end_transaction(&transactional_id, producer, true);
-        });
-    }
-
     pub(super) fn abort_timed_out(&mut self) {
         let effects = self.transactions.abort_timed_out(self.executor.unix_ms());
         self.perform(effects);

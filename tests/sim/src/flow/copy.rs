@@ -6,10 +6,8 @@ use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::copy::{
-    BatchOutcome, FlowProducers, Identities, Outgoing, Policies, PositionPublisher, TransactionCycle,
-    Verdicts, Wants, old_after_ms,
+    BatchOutcome, FlowProducers, Identities, Outgoing, Policies, PositionPublisher, Verdicts, old_after_ms,
 };
-use strait_replicator_core::offset_map::ChunkPlace;
 use strait_wire::error_code::ErrorCode;
 
 use super::partition::CopiedPartition;
@@ -46,12 +44,9 @@ pub(super) struct Copy {
     pub(super) generation: i64,
     pub(super) partitions: RefCell<Vec<CopiedPartition>>,
     pub(super) identities: RefCell<Identities>,
-    pub(super) transaction: RefCell<TransactionCycle>,
     pub(super) publisher: RefCell<PositionPublisher>,
     /// The flow's policies, as this instance last saw them.
     pub(super) policies: Cell<Policies>,
-    /// The chunks that were stored ahead of the transaction's positions.
-    pub(super) stored_in_transaction: RefCell<Vec<(usize, ChunkPlace)>>,
     /// Chunks of offset maps that are not stored yet.
     pub(super) unstored: RefCell<Vec<Chunk>>,
     pub(super) end: Cell<Option<CopyEnd>>,
@@ -76,10 +71,8 @@ impl Copy {
             partitions: RefCell::new(partitions),
             identities: RefCell::new(producers.identities().clone()),
             producers,
-            transaction: RefCell::default(),
             publisher: RefCell::default(),
             policies: Cell::new(context.flow.policies.get()),
-            stored_in_transaction: RefCell::default(),
             unstored: RefCell::default(),
             end: Cell::new(None),
             news: Signal::default(),
@@ -134,7 +127,7 @@ impl Copy {
 
     fn is_idle(&self) -> bool {
         let is_idle = |copied: &CopiedPartition| copied.replicator.is_idle();
-        self.transaction.borrow().is_idle() && self.partitions.borrow().iter().all(is_idle)
+        self.partitions.borrow().iter().all(is_idle)
     }
 
     /// Whether this instance may write now.
@@ -154,7 +147,6 @@ impl Copy {
         if self.owns_flow() {
             self.poll_loss_rules();
             self.read_target_ends();
-            self.advance_transaction();
             self.publish_positions();
             self.produce();
             self.start_rounds();
@@ -221,21 +213,16 @@ impl Copy {
         let replicator = &mut partitions[index].replicator;
         let ignores_age = self.context.flow.has(Bug::TrustsExpiredProducer);
         replicator.set_old_before(if ignores_age { i64::MIN } else { self.old_before_ms() });
-        let (wants, in_transaction) = (replicator.wants(), self.transaction.borrow().takes(index));
-        if wants == Wants::Transaction && !in_transaction {
-            self.transaction.borrow_mut().want(index);
-        }
-        let outgoing = replicator.take_outgoing(&self.identities.borrow(), in_transaction);
+        let outgoing = replicator.take_outgoing(&self.identities.borrow());
         let Some(Outgoing { batch, records, .. }) = outgoing else { return false };
         self.context.flow.check_writer(self.generation);
         let place = partitions[index].place.clone();
         self.context.note(|| {
             let end = partitions[index].replicator.map().end().source;
-            format!("{} sends {records} records, {end} is acknowledged, {wants:?}", place_name(&place))
+            format!("{} sends {records} records, {end} is acknowledged", place_name(&place))
         });
-        let transactional_id = (wants == Wants::Transaction).then(|| self.context.transactional_id());
         let produced = self.context.produces.submit(move |cluster, reply| {
-            cluster.produce(place, &batch, transactional_id.as_deref(), reply);
+            cluster.produce(place, &batch, None, reply);
         });
         self.in_flight.set(self.in_flight.get() + 1);
         let copy = self.clone();
@@ -258,9 +245,6 @@ impl Copy {
             copied.replicator.on_outcome(outcome, now);
             !was_stopped && copied.replicator.state().is_stopped()
         });
-        if self.partitions.borrow()[index].replicator.has_spoiled_transaction() {
-            self.transaction.borrow_mut().on_spoiled();
-        }
         if !matches!(outcome, BatchOutcome::Acked { .. }) {
             self.context.note(|| format!("{}: {outcome:?}", place_name(&self.place(index))));
         }

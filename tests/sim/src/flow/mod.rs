@@ -21,8 +21,6 @@ mod rounds;
 mod start;
 // The end of remote partitions.
 mod target_end;
-// Old and compacted records.
-mod transaction;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,6 +65,8 @@ pub(crate) struct Flow {
     pub(crate) policies: Cell<Policies>,
     /// How its batches travel to the target.
     pub(crate) line: Line,
+    /// The target lets it retire producer ids.
+    pub(crate) allows_markers: bool,
     /// It has `offsets = "same"`.
     pub(crate) keeps_offsets: bool,
     /// The run has refused records, retention or truncations.
@@ -124,7 +124,7 @@ pub(crate) struct FlowContext {
     fetches: Link,
     produces: Link,
     rounds: Link,
-    /// To the coordinator of transactions.
+    /// To the broker that allocates producer ids.
     coordinator: Link,
     groups_at_source: Link,
     groups_at_target: Link,

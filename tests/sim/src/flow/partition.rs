@@ -4,7 +4,7 @@ use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
     Abilities, Beginning, Delivery, PartitionLedger, PartitionReplicator, PartitionSlot, Position,
-    SameOffsetRules, Settings, SourceLog, TransactionUse, WriteRules,
+    SameOffsetRules, Settings, SourceLog, WriteRules,
 };
 use strait_replicator_core::rewrite::{RewriteRules, Rewriter};
 use strait_wire::batch::DecompressionLimit;
@@ -46,10 +46,6 @@ impl PartitionSlot for CopiedPartition {
     fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
         Some(&mut self.replicator)
     }
-
-    fn is_behind(&self) -> bool {
-        self.replicator.has_unsent_records(self.source.end)
-    }
 }
 
 impl CopiedPartition {
@@ -64,9 +60,6 @@ impl CopiedPartition {
         let mut rewriter = Rewriter::new(RewriteRules::default());
         *rewriter.left_out() = ledger.left_out();
         let mut replicator = PartitionReplicator::new(SETTINGS, position, adopt_sequences);
-        // Only its age sends a record of a topic that is not compacted into a transaction.
-        let lacks_transactions =
-            flow.keeps_offsets || bug == Some(Bug::OldWithoutTransaction) && !is_compacted;
         if flow.keeps_offsets {
             replicator.keep_offsets(SameOffsetRules {
                 abilities: Abilities::ALL.into(),
@@ -76,11 +69,6 @@ impl CopiedPartition {
             });
         }
         replicator.set_rules(WriteRules {
-            transactions: if lacks_transactions {
-                TransactionUse::Never
-            } else {
-                TransactionUse::WhereNeeded
-            },
             source_is_compacted: is_compacted && bug != Some(Bug::CountsCompactedRecords),
             coalesce: CoalesceRules {
                 small_batch_bytes: SMALL_BATCH_BYTES,

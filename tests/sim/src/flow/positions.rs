@@ -35,8 +35,8 @@ impl FlowContext {
         generation: i64,
     ) -> Record {
         self.note(|| {
-            let Position { source_offset, target_offset, sequences, .. } = position;
-            format!("{} position {source_offset} -> {target_offset}, next {sequences:?}", place_name(place))
+            let Position { source_offset, target_offset, sequences, producer_serial, layout, .. } = position;
+            format!("{} position {source_offset} -> {target_offset}, next {sequences:?} of {producer_serial}, {layout:?}", place_name(place))
         });
         self.route.position_record(
             &name_of(place),
@@ -76,6 +76,7 @@ impl Copy {
             let sent = copied.replicator.fetch_offset().unwrap_or(position.source_offset);
             position.source_offset = position.source_offset.max(sent);
         }
+        position.layout.take_if(|_| self.context.flow.has(Bug::StoresNoLayout));
         if self.context.flow.has(Bug::SequenceStandsStill) {
             let before = copied.stored.replace(position.clone());
             position.sequences = before.unwrap_or_else(|| position.clone()).sequences;
@@ -85,6 +86,11 @@ impl Copy {
 
     /// Starts the write that the publisher asks for, if any.
     pub(super) fn publish_positions(self: &Rc<Self>) {
+        for index in self.indexes() {
+            if self.partitions.borrow_mut()[index].replicator.take_unstored_layout() {
+                self.publisher.borrow_mut().store_layout(index);
+            }
+        }
         let Some(publication) = self.publisher.borrow_mut().poll(&mut self.partitions.borrow_mut()) else {
             return;
         };

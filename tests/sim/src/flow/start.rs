@@ -69,16 +69,7 @@ impl FlowContext {
         let mut view = StateView::default();
         loop {
             match start.next_step(&view.state).expect("the state topic of the model loses nothing") {
-                StartStep::Read(isolation) => {
-                    view = StateView::default();
-                    self.state.catch_up(&mut view, isolation).await?;
-                }
-                StartStep::EndTransactions(ids) => {
-                    for id in ids {
-                        assert_eq!(id.shard, self.shard(), "the model has one shard for each flow");
-                        self.initialize().await?;
-                    }
-                }
+                StartStep::Read => self.state.catch_up(&mut view, Isolation::Committed).await?,
                 StartStep::PublishProducerId => {
                     let producer_id = self.coordinator.call(|cluster| cluster.new_producer_id()).await?;
                     let identity =

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::{EndQuestion, EndSearch, PartitionState, TargetEnd};
+use strait_replicator_core::copy::{EndQuestion, EndSearch, PartitionState, Round, TargetEnd, marker_epoch};
 use strait_wire::error_code::ErrorCode;
 
 use super::copy::Copy;
@@ -15,8 +15,7 @@ const SCAN_BYTES: usize = 1 << 20;
 
 impl Copy {
     pub(super) fn read_target_ends(self: &Rc<Self>) {
-        // With the planted bug the partitions see each second pass in a millisecond.
-        let now = self.now() * if self.context.flow.has(Bug::IgnoresLateRequests) { 1_000 } else { 1 };
+        let now = self.now();
         for (index, copied) in self.partitions.borrow_mut().iter_mut().enumerate() {
             let Some(question) = copied.replicator.poll_end_question(now) else { continue };
             let (copy, place) = (self.clone(), copied.place.clone());
@@ -26,10 +25,7 @@ impl Copy {
                     sequences,
                     log_end: question.from,
                     batches: Some(Vec::new()),
-                    extent: None,
-                    committed_end: 0,
-                    foreign_end: 0,
-                    ends_with_marker: false,
+                    ..TargetEnd::default()
                 };
                 self.context.spawn(async move { copy.on_target_end(index, question, Ok(end)) });
                 continue;
@@ -41,7 +37,28 @@ impl Copy {
         }
     }
 
+    /// Writes the markers that retire the partition's producer ids, and returns whether the target allows them.
+    async fn retire(&self, place: &TopicPartition, serial: u16) -> Result<bool, Lost> {
+        let flow = &self.context.flow;
+        self.context
+            .note(|| format!("{} retires serial {serial}: {}", place_name(place), flow.allows_markers));
+        if !flow.allows_markers || flow.has(Bug::IgnoresLateRequests) {
+            return Ok(flow.has(Bug::IgnoresLateRequests));
+        }
+        for identity in Vec::from_iter(self.producers.identities().retiring(serial)) {
+            let (place, round) = (place.clone(), Round { batch: None, markers: 1, delete_below: None });
+            let markers = (identity, marker_epoch(self.context.executor.unix_ms()));
+            let written = self
+                .context
+                .produces
+                .submit(move |cluster, reply| cluster.write_round(place, &round, markers, reply));
+            written.await?.map_err(|_| Lost)?;
+        }
+        Ok(true)
+    }
+
     async fn search(&self, place: &TopicPartition, question: EndQuestion) -> Result<TargetEnd, Lost> {
+        let has_retired = question.retires && self.retire(place, question.producer_serial).await?;
         let (target, of) = (&self.context.produces, place.clone());
         let log_end = target.call(move |cluster| cluster.partition(&of).listed_end()).await?.ok_or(Lost)?;
         let of = place.clone();
@@ -67,7 +84,7 @@ impl Copy {
                 return Err(Lost);
             }
         }
-        Ok(search.finish())
+        Ok(TargetEnd { has_retired, ..search.finish() })
     }
 
     fn on_target_end(self: &Rc<Self>, index: usize, question: EndQuestion, end: Result<TargetEnd, Lost>) {

@@ -4,9 +4,7 @@ use strait_wire::error_code::ErrorCode;
 use super::*;
 use crate::coalesce::CoalesceRules;
 use crate::copy::testing::{batch, fetch, restarted, running, send, target_with, write_all};
-use crate::copy::{
-    AtTarget, BatchOutcome, Origin, Position, Sequence, TargetRecord, TransactionUse, WriteRules,
-};
+use crate::copy::{AtTarget, BatchOutcome, Origin, Position, Sequence, TargetRecord, WriteRules};
 use crate::rewrite::{Prepared, SkipReason};
 
 struct Partition {
@@ -19,7 +17,7 @@ struct Partition {
 impl Partition {
     /// It follows a clean stop.
     fn new(mut replicator: PartitionReplicator, policy: LossPolicy) -> Self {
-        replicator.rule_out_late_requests();
+        replicator.end_wait_for_late_requests(false);
         Self { replicator, ledger: PartitionLedger::default(), policy, on_refused: RefusalPolicy::Stop }
     }
 
@@ -130,7 +128,7 @@ fn a_failure_during_the_drain_does_not_let_new_records_be_counted_off() {
     partition.truncate(120, 200);
     send(&mut partition.replicator);
     partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
-    partition.replicator.rule_out_late_requests();
+    partition.replicator.end_wait_for_late_requests(false);
     partition.replicator.on_target_end(&target_with(130), 0);
     // This source kept its leader epoch.
     fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 0, "old"), batch(120, 0, "new")]);
@@ -232,11 +230,7 @@ fn without_the_last_epoch(end_offset: i64) -> Partition {
         max_batch_bytes: 1 << 20,
         decompression_limit: DecompressionLimit(1 << 20),
     };
-    partition.replicator.set_rules(WriteRules {
-        transactions: TransactionUse::Never,
-        source_is_compacted: true,
-        coalesce,
-    });
+    partition.replicator.set_rules(WriteRules { source_is_compacted: true, coalesce });
     fetch(&mut partition.replicator, vec![batch(100, 1, "old")]);
     write_all(&mut partition.replicator, 100);
     partition.truncate(end_offset, 200);
@@ -375,10 +369,14 @@ fn the_position_does_not_jump_while_an_unanswered_batch_may_arrive() {
         let mut partition = with_backlog(LossPolicy::Continue);
         send(&mut partition.replicator);
         partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
-        for (now_ms, position) in [(1_000, 100), (31_000, jumps_to)] {
-            assert!(!partition.replicator.poll_target_end(now_ms - 1_000));
-            assert!(partition.replicator.poll_target_end(now_ms));
-            partition.replicator.on_target_end(&target_with(100), now_ms);
+        for (has_retired, position) in [(false, 100), (true, jumps_to)] {
+            let question = partition.replicator.poll_end_question(1_000).expect("a question");
+            assert_eq!(question.retires, has_retired);
+            partition.replicator.on_end_found(
+                question,
+                &TargetEnd { has_retired, ..target_with(100) },
+                1_000,
+            );
             partition.apply(|rules| rules.on_rejected_fetch(rejected));
             partition.poll();
             assert_eq!(partition.position(), position);

@@ -1,21 +1,21 @@
 //! Counts off what the target already holds beyond the position, as the same source offsets are fetched again.
 //!
 //! Records are counted one by one, which is exact as long as the source still has all of them. Where compaction may have removed some,
-//! source offsets are counted instead: in a stretch, and with equal offsets.
+//! source offsets are counted instead: those of the position's layout, or all of them if offsets are equal.
 
 use strait_wire::batch::BatchError;
 
 use super::comparison::EpochStart;
 use super::copied::Copied;
 use super::outcome::Interruption;
-use super::rules::{Delivery, Rules};
-use super::stretch::Stretch;
+use super::rules::Rules;
 use super::window::Window;
 use super::writer::Writer;
 use crate::copy::identity::Origin;
 use crate::copy::pieces;
+use crate::copy::position::Position;
 use crate::copy::state::PartitionState;
-use crate::rewrite::{Prepared, SourceRun};
+use crate::rewrite::{Prepared, PreparedKind, SkipReason, SourceRun};
 
 /// Moves the position of a running partition over records without writing them.
 pub(super) struct Counter<'a> {
@@ -36,12 +36,15 @@ pub(super) struct RetentionGap {
 impl Counter<'_> {
     /// The source offset up to which the target holds a compacted topic beyond the position, if its offsets are counted.
     pub(super) fn written_end(&self) -> Option<i64> {
-        let written = Some(self.window.uncounted.of(Origin::SOURCE)).filter(|written| *written > 0)?;
-        let next = match self.writer {
-            Writer::Appending(_) => self.window.stretch.open_end()?,
-            Writer::SameOffsets(_) => self.copied.position.source_offset,
-        };
-        self.rules.write.source_is_compacted.then_some(next + written)
+        let (uncounted, position) = (&self.window.uncounted, &self.copied.position);
+        match self.writer {
+            _ if !self.rules.write.source_is_compacted => None,
+            Writer::Appending(_) => uncounted.layout_end(position),
+            Writer::SameOffsets(_) => {
+                let written = Some(uncounted.of(Origin::SOURCE)).filter(|written| *written > 0);
+                written.map(|written| position.source_offset + written)
+            }
+        }
     }
 
     /// Whether `item` may be counted off or queued. Otherwise it begins a leader epoch that must first be compared with the target.
@@ -55,7 +58,7 @@ impl Counter<'_> {
             let uncounted = &self.window.uncounted;
             let counted = |offset: i64| match written_end.filter(|end| offset < *end) {
                 Some(_) if keeps_offsets => Some(offset),
-                Some(_) => uncounted.target_offset(Origin::SOURCE, offset - position.source_offset, position),
+                Some(_) => uncounted.target_offset(item.origin, counted_below(offset, position), position),
                 None => None,
             };
             self.window.epoch_check.search_in(item, counted, limit);
@@ -65,8 +68,7 @@ impl Counter<'_> {
             return true;
         }
         // The target holds these records, although compaction has removed them at the source.
-        let compacted =
-            written_end.map_or(0, |end| (end.min(item.source_base) - position.source_offset).max(0));
+        let compacted = written_end.map_or(0, |end| counted_below(end.min(item.source_base), position));
         if self.window.uncounted.total() <= compacted {
             return true;
         }
@@ -93,19 +95,16 @@ impl Counter<'_> {
         }
         (self.copied.position.source_offset, self.copied.position.leader_epoch) =
             (source_offset, leader_epoch);
-        self.copied.on_moved(self.window.stretch);
+        self.copied.on_moved();
         self.window.fetch_from(&self.copied.position);
     }
 
     /// Moves the position over what the target already holds of `item`, and returns the rest.
     pub(super) fn without_written(&mut self, mut item: Prepared) -> Result<Option<Prepared>, BatchError> {
         let limit = self.rules.settings.decompression_limit;
+        self.drop_layout_if_refuted(&item);
         if let Some(written_end) = self.written_end() {
             self.count_offsets(written_end.min(item.source_next), item.leader_epoch);
-            if item.source_next == written_end && self.rules.is_old(&item) {
-                self.finish_stretch();
-                self.copied.on_moved(self.window.stretch);
-            }
             if item.source_next <= written_end {
                 return Ok(None);
             }
@@ -120,7 +119,6 @@ impl Counter<'_> {
             (written < item.records()).then(|| pieces::without_first(&item, first, limit)).transpose()?;
         let counted = first_of(item.runs(), written);
         self.count_off(item.origin, &counted);
-        self.finish_stretch();
         let position = &mut self.copied.position;
         position.source_offset = rest.as_ref().map_or(item.source_next, |rest| rest.source_base);
         position.leader_epoch = item.leader_epoch;
@@ -130,7 +128,7 @@ impl Counter<'_> {
                 counted.last().map_or(item.source_base, |run| run.source_base + run.count);
             position.target_offset = position.target_offset.max(position.source_offset);
         }
-        self.copied.on_moved(self.window.stretch);
+        self.copied.on_moved();
         Ok(rest)
     }
 
@@ -138,22 +136,36 @@ impl Counter<'_> {
         self.window.uncounted.count_off(origin, runs, self.copied, self.writer.remote());
     }
 
-    /// The target holds a record for each source offset below `end`, whether or not the source still has it.
+    /// The target holds a record for each counted source offset below `end`, whether or not the source still has it.
     fn count_offsets(&mut self, end: i64, leader_epoch: i32) {
-        let source_base = self.copied.position.source_offset;
-        if end > source_base {
-            self.count_off(Origin::SOURCE, &[SourceRun { source_base, index: 0, count: end - source_base }]);
-            let position = &mut self.copied.position;
-            (position.source_offset, position.leader_epoch) = (end, leader_epoch);
-            self.window.stretch = Stretch::starting_at(position);
-            self.window.uncounted.correct_for_markers(position, self.writer.remote());
-            self.copied.on_moved(self.window.stretch);
+        let offsets = self.copied.position.source_offset..end;
+        if offsets.is_empty() {
+            return;
         }
+        let spans = match &self.copied.position.layout {
+            Some(layout) => layout.spans(offsets).collect(),
+            None => vec![(Origin::SOURCE, offsets)],
+        };
+        for (origin, span) in spans {
+            self.count_off(
+                origin,
+                &[SourceRun { source_base: span.start, index: 0, count: span.end - span.start }],
+            );
+        }
+        let position = &mut self.copied.position;
+        (position.source_offset, position.leader_epoch) = (end, leader_epoch);
+        self.window.uncounted.correct_for_markers(position, self.writer.remote());
+        self.copied.on_moved();
     }
 
-    fn finish_stretch(&mut self) {
-        if let Writer::Appending(appending) = self.writer {
-            self.window.stretch.finish(&mut appending.late);
+    /// No record was written for an offset that has a marker. A layout that says otherwise is not the one that was stored last, because
+    /// the state topic has lost its end.
+    fn drop_layout_if_refuted(&mut self, item: &Prepared) {
+        if matches!(item.kind, PreparedKind::Skipped(SkipReason::Control))
+            && self.window.uncounted.layout_end(&self.copied.position) >= Some(item.source_next)
+        {
+            let offsets = item.source_next - 1..item.source_next;
+            self.copied.position.layout.take_if(|layout| layout.records_in(offsets) > 0);
         }
     }
 
@@ -168,9 +180,8 @@ impl Counter<'_> {
     }
 
     /// Fails while a late request could take the sequences of the records behind a jump. With equal offsets it would show as a shift.
-    pub(super) fn prepare_jump(&self) -> Result<(), Interruption> {
-        let by_sequence = self.writer.appending().filter(|_| self.rules.settings.delivery == Delivery::Once);
-        by_sequence.map_or(Ok(()), |appending| appending.late.rule_out_all())
+    pub(super) fn prepare_jump(&mut self) -> Result<(), Interruption> {
+        self.writer.appending_mut().map_or(Ok(()), |appending| appending.late.rule_out())
     }
 
     /// The position is about to jump. What the target holds beyond it is not what comes next at another place.
@@ -182,7 +193,9 @@ impl Counter<'_> {
 
     /// The source holds nothing below `log_start`, which is beyond the fetch offset of an idle partition.
     pub(super) fn on_retention_gap(&mut self, log_start: i64) -> Result<RetentionGap, Interruption> {
-        if let Some(written_end) = self.written_end() {
+        if let Some(written_end) =
+            self.written_end().or(self.window.uncounted.layout_end(&self.copied.position))
+        {
             self.count_offsets(written_end.min(log_start), -1);
             (self.window.fetch_offset, self.window.fetched_epoch) = (self.copied.position.source_offset, -1);
         }
@@ -222,9 +235,15 @@ impl Counter<'_> {
         if !is_proven {
             self.copied.add_repeated(count);
         }
-        self.copied.on_moved(self.window.stretch);
+        self.copied.on_moved();
         Ok(())
     }
+}
+
+/// How many of the source offsets between the position and `end` are counted.
+fn counted_below(end: i64, position: &Position) -> i64 {
+    let all = (end - position.source_offset).max(0);
+    position.layout.as_ref().map_or(all, |layout| layout.records_in(position.source_offset..end))
 }
 
 /// The runs of the first `records` records.

@@ -160,9 +160,7 @@ mod tests {
                 log_end: 40,
                 batches: Some(Vec::new()),
                 extent,
-                committed_end: 0,
-                foreign_end: 0,
-                ends_with_marker: false,
+                ..TargetEnd::default()
             };
             judge(&position, SequenceBasis::Exact, &tail)
         };
@@ -183,9 +181,7 @@ mod tests {
                 log_end: 50,
                 batches: None,
                 extent,
-                committed_end: 0,
-                foreign_end: 0,
-                ends_with_marker: false,
+                ..TargetEnd::default()
             };
             judge(&position, SequenceBasis::Exact, &tail)
         };
@@ -233,9 +229,7 @@ mod tests {
                 log_end,
                 batches,
                 extent: None,
-                committed_end: 0,
-                foreign_end: 0,
-                ends_with_marker: false,
+                ..TargetEnd::default()
             };
             let verdict = match judge(&position, SequenceBasis::Exact, &tail) {
                 EndVerdict::Count(uncounted) => format!("count {}", uncounted.total()),

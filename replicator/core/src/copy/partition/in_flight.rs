@@ -12,7 +12,6 @@ use crate::rewrite::{Prepared, PreparedKind, SourceOffsets, SourceRun};
 #[derive(Debug)]
 pub(super) struct Sent {
     pub(super) origin: Origin,
-    pub(super) transactional: bool,
     pub(super) records: i64,
     pub(super) size: usize,
     pub(super) source_base: i64,
@@ -23,8 +22,6 @@ pub(super) struct Sent {
     pub(super) max_timestamp: i64,
     pub(super) leader_epoch: i32,
     pub(super) runs: Vec<SourceRun>,
-    /// A batch in a transaction is kept, so that it can be sent again. `None` once it is back in the queue.
-    pub(super) item: Option<Prepared>,
 }
 
 impl Sent {
@@ -32,7 +29,6 @@ impl Sent {
         let records = item.records();
         Self {
             origin: item.origin,
-            transactional: item.transactional,
             records,
             size: batch.size(),
             source_base: item.source_base,
@@ -41,7 +37,6 @@ impl Sent {
             max_timestamp: batch.header().max_timestamp,
             leader_epoch: item.leader_epoch,
             runs: item.runs(),
-            item: None,
         }
     }
 
@@ -50,7 +45,6 @@ impl Sent {
         let offset = position.source_offset;
         Self {
             origin: Origin::SOURCE,
-            transactional: false,
             records: 0,
             size: 0,
             source_base: offset,
@@ -59,7 +53,6 @@ impl Sent {
             max_timestamp: i64::MAX,
             leader_epoch: position.leader_epoch,
             runs: Vec::new(),
-            item: None,
         }
     }
 }
@@ -97,10 +90,6 @@ impl InFlight {
         self.batches.iter()
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut Sent> {
-        self.batches.iter_mut()
-    }
-
     pub(super) fn len(&self) -> usize {
         self.batches.len()
     }
@@ -113,10 +102,6 @@ impl InFlight {
         self.bytes
     }
 
-    pub(super) fn has_transactional(&self) -> bool {
-        self.iter().any(|sent| sent.transactional)
-    }
-
     pub(super) fn check_invariants(&self, most_batches: usize) {
         assert_eq!(
             self.bytes,
@@ -124,11 +109,8 @@ impl InFlight {
             "the bytes in flight are counted"
         );
         assert!(self.len() <= most_batches, "no more batches are in flight than the window allows");
-        let kind = |sent: &Sent| (sent.origin, sent.transactional);
-        assert!(
-            self.iter().all(|sent| self.newest().map(kind) == Some(kind(sent))),
-            "batches in flight have one origin, and are all in a transaction or all not"
-        );
+        let origin = self.newest().map(|newest| newest.origin);
+        assert!(self.iter().all(|sent| Some(sent.origin) == origin), "batches in flight have one origin");
     }
 }
 

@@ -40,7 +40,9 @@ pub(super) fn take_in(
     {
         same.enqueue_trailing_hole(counter.window, counter.copied, rules)?;
     }
-    Ok(counter.window.queue.coalesce_from(queued_before, rules)?)
+    counter.window.queue.coalesce_from(queued_before, rules)?;
+    let Writer::Appending(appending) = counter.writer else { return Ok(()) };
+    appending.clear_queued(counter.window, counter.copied, rules)
 }
 
 /// Compaction may have removed records that the target holds beyond the position.

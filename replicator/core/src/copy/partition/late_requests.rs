@@ -1,17 +1,21 @@
 //! A produce request that got no response, or that an earlier instance sent, may still reach the target.
 //!
-//! That is harmless while the same records are sent again under the same sequence, because the target writes only one
-//! of the two. It would write both if the records went in a transaction this time, or if it expired the producer in
-//! between. And if the position has jumped meanwhile, the late records would be taken for those that have their sequence
-//! now. Nothing can fence such a request, so in these cases the partition waits until it can no longer arrive.
+//! That is harmless while the same recent records are sent again under the same sequence, because the target writes only one of the
+//! two. But it would write both if an old batch made it expire the producer in between. And if the position has jumped, or its layout
+//! has changed, the late records would be taken for those that have their sequence now.
+//!
+//! Before any of these, the partition *retires* its producer ids: it writes an abort marker with a higher epoch for each, and continues
+//! under the ids of another serial number. The marker has the present time, so the target refuses the retired ids for as long as it
+//! remembers any producer. A higher epoch of the same id would not do, because the next old batch would let that expire too.
+//!
+//! If the target allows no marker, the partition waits until the request is assumed to be gone.
 
-use super::in_flight::Sent;
 use super::outcome::Interruption;
-use crate::copy::identity::Origin;
-use crate::copy::position::Position;
 
 /// The longest time that a request is assumed to take until the target writes it: the timeout of produce requests.
 pub(super) const LONGEST_DELAY_MS: u64 = 30_000;
+/// After so many failures in a row, a target is assumed to allow no marker. Some close the connection instead of refusing it.
+const MOST_FAILED_MARKERS: u32 = 10;
 
 /// Whether any request of a shard, or of its previous owner, may still reach the target. A partition that begins while none can need
 /// not wait, and neither must the next owner.
@@ -37,88 +41,75 @@ impl UnansweredRequests {
     pub fn may_arrive_at(self, now_ms: u64) -> bool {
         now_ms < self.until_ms
     }
+
+    /// Whether there was such a request, however long ago.
+    pub fn were_any(self) -> bool {
+        self.until_ms > 0
+    }
 }
 
-/// What is known about requests with the source's own records, outside of transactions, that may still arrive.
-#[derive(Debug)]
+/// What a partition knows about requests under its present producer ids that may still arrive.
+#[derive(Debug, Default)]
 pub(super) struct LateRequests(Option<Pending>);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Pending {
-    /// The time after which none arrives. It is set when the target's end is next read.
+    /// When the wait is over. It is set when the target's end is next read.
     until_ms: Option<u64>,
-    /// They hold only records below this source offset, unless those are recent and not compacted.
-    below: i64,
-    /// They may hold recent records, which the target would write again once an old batch had expired the producer.
-    has_recent_records: bool,
+    /// The target's end was read after that time.
+    has_waited: bool,
+    /// The markers are written before the target's end is next read.
+    wants_markers: bool,
+    failed_markers: u32,
 }
 
 impl LateRequests {
-    pub(super) const NONE: Self = Self(None);
-
-    pub(super) fn of_earlier_instance(position: &Position) -> Self {
-        let below = if position.continues_by_sequence { i64::MAX } else { i64::MIN };
-        Self(Some(Pending { until_ms: None, below, has_recent_records: false }))
+    /// A request has got no response, or there may have been such a request.
+    pub(super) fn pending() -> Self {
+        Self(Some(Pending::default()))
     }
 
-    /// Whether a request may still arrive at this time.
-    pub(super) fn may_arrive_at(&self, now_ms: u64) -> bool {
-        self.0.is_some_and(|pending| pending.until_ms.is_none_or(|until_ms| now_ms < until_ms))
+    pub(super) fn is_pending(&self) -> bool {
+        self.0.is_some()
     }
 
-    /// Fails if a late request may hold the record at this source offset.
-    pub(super) fn rule_out(&self, source_offset: i64) -> Result<(), Interruption> {
-        match self.0.filter(|pending| source_offset < pending.below) {
-            Some(pending) => Err(Interruption::WaitUntil(pending.until_ms.unwrap_or(0))),
-            None => Ok(()),
+    /// Any request was sent so long ago that nobody has to wait for it.
+    pub(super) fn end_wait(&mut self) {
+        self.0.iter_mut().for_each(|pending| pending.until_ms = Some(0));
+    }
+
+    /// Fails if a request may still arrive. The partition then reads the target's end again, and repeats the call if it still needs to.
+    pub(super) fn rule_out(&mut self) -> Result<(), Interruption> {
+        let Some(pending) = &mut self.0 else { return Ok(()) };
+        if pending.failed_markers < MOST_FAILED_MARKERS {
+            pending.wants_markers = true;
+            return Err(Interruption::ReadEnd);
         }
-    }
-
-    /// Fails if any request may still arrive. Call it before the position jumps.
-    pub(super) fn rule_out_all(&self) -> Result<(), Interruption> {
-        self.0.map_or(Ok(()), |pending| Err(Interruption::WaitUntil(pending.until_ms.unwrap_or(0))))
-    }
-
-    pub(super) fn may_repeat_recent_batch(&self) -> bool {
-        self.0.is_some_and(|pending| pending.has_recent_records)
-    }
-
-    /// No late request holds a record from this source offset on.
-    pub(super) fn end_at(&mut self, source_offset: i64) {
-        if let Some(pending) = &mut self.0 {
-            pending.below = pending.below.min(source_offset);
+        if !pending.has_waited {
+            return Err(Interruption::WaitUntil(pending.until_ms.unwrap_or(0)));
         }
+        self.0 = None;
+        Ok(())
     }
 
-    /// The flow writes recent records to this partition by sequence, so late requests may hold some too.
-    pub(super) fn on_recent_records(&mut self) {
-        if let Some(pending) = &mut self.0 {
-            pending.has_recent_records = true;
-        }
-    }
-
-    pub(super) fn on_unanswered(&mut self, sent: &Sent, old_before_ms: i64) {
-        if sent.transactional || sent.origin != Origin::SOURCE {
-            return;
-        }
-        self.0 = Some(Pending {
-            until_ms: None,
-            below: self.0.map_or(sent.source_next, |pending| pending.below.max(sent.source_next)),
-            has_recent_records: self.may_repeat_recent_batch() || sent.max_timestamp >= old_before_ms,
-        });
-    }
-
-    /// The target's end is read now. If the time is over, it shows every request that will ever arrive.
     pub(super) fn on_reading_end(&mut self, now_ms: u64) {
-        if !self.may_arrive_at(now_ms) {
-            self.0 = None;
-        } else if let Some(pending) = &mut self.0 {
-            pending.until_ms.get_or_insert(now_ms.saturating_add(LONGEST_DELAY_MS));
+        if let Some(pending) = &mut self.0 {
+            pending.has_waited =
+                now_ms >= *pending.until_ms.get_or_insert(now_ms.saturating_add(LONGEST_DELAY_MS));
         }
     }
 
-    /// The partition has no history at the target, so no earlier instance has sent anything.
-    pub(super) fn on_first_start(&mut self) {
-        self.0.take_if(|pending| pending.below == i64::MIN);
+    /// Whether the producer ids are to be retired now. It is asked once.
+    pub(super) fn take_wants_markers(&mut self) -> bool {
+        self.0.as_mut().is_some_and(|pending| std::mem::take(&mut pending.wants_markers))
+    }
+
+    pub(super) fn on_markers_failed(&mut self) {
+        self.0.iter_mut().for_each(|pending| pending.failed_markers += 1);
+    }
+
+    /// The target allows no marker, or the partition has no producer ids to continue under.
+    pub(super) fn give_up_markers(&mut self) {
+        self.0.iter_mut().for_each(|pending| pending.failed_markers = MOST_FAILED_MARKERS);
     }
 }

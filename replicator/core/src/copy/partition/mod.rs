@@ -16,7 +16,7 @@
 //!
 //! [`PartitionReplicator::check_invariants`] lists what holds between two calls.
 
-// The default writer: by sequence, or in a transaction.
+// The default writer.
 mod appending;
 // Failures in a row.
 mod attempts;
@@ -46,8 +46,6 @@ mod rules;
 mod same_offsets;
 // Truncations of the source's log.
 mod source_history;
-// Consecutive offsets that need no transaction.
-mod stretch;
 // What the target holds beyond the position.
 mod uncounted;
 // The state of a running partition.
@@ -60,7 +58,7 @@ pub use comparison::{AtTarget, TargetRecord};
 pub use late_requests::UnansweredRequests;
 pub use outcome::{BatchOutcome, Outgoing, Progress, RefusedRecord, Wants};
 pub use replicator::{EndEffect, PartitionReplicator};
-pub use rules::{Delivery, Settings, TransactionUse, WriteRules};
+pub use rules::{Delivery, Settings, WriteRules};
 pub(super) use same_offsets::is_filler_batch;
 pub use same_offsets::{
     Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,

@@ -54,8 +54,6 @@ pub enum Wants {
     /// Nothing can be sent now.
     Nothing,
     Produce,
-    /// A transaction that this partition is part of.
-    Transaction,
     /// A [`Round`](super::Round), because the partition keeps its offsets.
     Round,
 }
@@ -93,21 +91,6 @@ impl From<BatchError> for Interruption {
 pub(super) fn state_after_refusal(code: ErrorCode) -> Option<PartitionState> {
     let is_fatal = code.class() == ErrorClass::Fatal && !is_about_sequence(code);
     (is_authorization(code) || is_fatal).then(|| PartitionState::after_refusal(code))
-}
-
-/// Whether the refusal proves that the batch was not written. A leader that changes, or whose disk fails, may have appended it.
-pub(super) fn is_before_append(code: ErrorCode) -> bool {
-    is_about_content(code)
-        || is_authorization(code)
-        || [
-            ErrorCode::NOT_ENOUGH_REPLICAS,
-            ErrorCode::CONCURRENT_TRANSACTIONS,
-            ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
-            ErrorCode::COORDINATOR_NOT_AVAILABLE,
-            ErrorCode::NOT_COORDINATOR,
-            ErrorCode::UNKNOWN_TOPIC_ID,
-        ]
-        .contains(&code)
 }
 
 /// The target will never take this batch as it is.

@@ -23,26 +23,16 @@ pub struct Settings {
 /// How often a record may be written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Delivery {
-    /// Batches carry sequences or are in transactions; what the target holds beyond the position is not written again.
+    /// Batches carry sequences, and what the target holds beyond the position is not written again.
     #[default]
     Once,
     /// Batches carry no producer, and records beyond the position are written again after a start or a failure.
     AtLeastOnce,
 }
 
-/// Which of the source's own records are written in the flow's transaction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TransactionUse {
-    Never,
-    /// Those that sequences cannot protect. The remote partition ends with a record when the copy has caught up.
-    WhereNeeded,
-    Always,
-}
-
 /// How a partition's batches are written. These rules may change while it is copied.
 #[derive(Clone, Copy, Debug)]
 pub struct WriteRules {
-    pub transactions: TransactionUse,
     /// Records may vanish from the source's log one by one, so that they cannot be counted again after a failure.
     pub source_is_compacted: bool,
     pub coalesce: CoalesceRules,
@@ -72,7 +62,7 @@ impl Rules {
         };
         Self {
             settings,
-            write: WriteRules { transactions: TransactionUse::Never, source_is_compacted: false, coalesce },
+            write: WriteRules { source_is_compacted: false, coalesce },
             filter_hash: position.filter_hash,
             old_before_ms: i64::MIN,
             source_end: position.source_offset,
@@ -85,9 +75,15 @@ impl Rules {
         item.batch().is_some_and(|batch| batch.header().max_timestamp < self.old_before_ms)
     }
 
-    /// Whether the partition's last record stays out of the transaction.
-    pub(super) fn ends_with_record(&self) -> bool {
-        self.write.transactions == TransactionUse::WhereNeeded
+    /// Whether a request with only some of its records may be old, as far as the header tells.
+    pub(super) fn has_old_records(&self, item: &Prepared) -> bool {
+        let header = item.batch().map(|batch| batch.header());
+        header.is_some_and(|header| header.base_timestamp.min(header.max_timestamp) < self.old_before_ms)
+    }
+
+    /// Whether the source may remove its records before they could be counted there after a crash.
+    pub(super) fn needs_layout(&self, item: &Prepared) -> bool {
+        self.settings.delivery == Delivery::Once && (self.write.source_is_compacted || self.is_old(item))
     }
 
     /// The offset at which a batch that begins at `source_base` must end at the latest.

@@ -24,7 +24,6 @@ const SETTINGS: Settings = Settings {
 };
 
 const RULES: WriteRules = WriteRules {
-    transactions: TransactionUse::WhereNeeded,
     source_is_compacted: false,
     coalesce: CoalesceRules {
         small_batch_bytes: 1_000,
@@ -38,7 +37,7 @@ const TRANSACTIONAL: i64 = 9;
 fn identities() -> Identities {
     let mut identities = Identities::new(Identity { producer_id: 7, producer_epoch: 0 });
     identities.set(Origin(1), Identity { producer_id: 8, producer_epoch: 0 });
-    identities.set_transactional(Identity { producer_id: TRANSACTIONAL, producer_epoch: 0 });
+    identities.add_earlier_transactional(TRANSACTIONAL);
     identities
 }
 
@@ -53,9 +52,7 @@ fn ours(offset: i64) -> TargetEnd {
         log_end: offset,
         batches: None,
         extent: None,
-        committed_end: 0,
-        foreign_end: 0,
-        ends_with_marker: false,
+        ..TargetEnd::default()
     }
 }
 
@@ -64,7 +61,7 @@ fn nothing() -> TargetEnd {
 }
 
 fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
-    replicator.take_outgoing(&identities(), true)
+    replicator.take_outgoing(&identities())
 }
 
 /// Fetches a batch of which the target holds records. In a new leader epoch the target confirms the first one.
@@ -99,6 +96,7 @@ fn batch_at(base: i64, count: i64, timestamp: i64) -> Prepared {
 
 fn running(offset: i64) -> PartitionReplicator {
     let mut replicator = PartitionReplicator::new(SETTINGS, position(offset), false);
+    replicator.end_wait_for_late_requests(false);
     assert!(replicator.poll_target_end(0));
     replicator.on_target_end(&nothing(), 0);
     assert_eq!(replicator.state(), &PartitionState::Running);
@@ -179,7 +177,7 @@ fn retention_into_what_was_copied_skips_nothing_and_says_what_may_come_twice() {
         [(4, (4, 3), 10, 4), (10, (10, 9), 10, 10), (15, (10, 14), 15, 10)]
     {
         let mut replicator = PartitionReplicator::new(SETTINGS, position(0), false);
-        replicator.rule_out_late_requests();
+        replicator.end_wait_for_late_requests(false);
         assert!(replicator.poll_target_end(0));
         replicator.on_target_end(&ours(10), 0);
         assert_eq!((replicator.on_retention_gap(log_start), replicator.repeated()), (Some(lost), repeated));
@@ -234,41 +232,6 @@ fn a_refused_batch_is_cut_until_the_record_stands_alone() {
     assert_eq!(replicator.state().name(), StateName::Refused);
     replicator.resume_without_refused(0);
     assert!(replicator.poll_target_end(0));
-}
-
-#[test]
-fn a_batch_in_a_transaction_moves_the_position_at_the_commit() {
-    let mut replicator = running(0);
-    let item = Prepared { transactional: true, ..batch(0, 10) };
-    replicator.on_fetched(vec![item, batch(10, 5)], 15);
-    assert_eq!(replicator.wants(), Wants::Transaction);
-    assert!(replicator.take_outgoing(&identities(), false).is_none(), "no transaction is open");
-    let outgoing = send(&mut replicator).expect("a batch");
-    assert_eq!(outgoing.records, 10);
-    assert_eq!(replicator.wants(), Wants::Nothing, "what is not in the transaction waits for it");
-    replicator.on_outcome(BatchOutcome::Acked { base_offset: 0 }, 0);
-    assert_eq!(replicator.position().source_offset, 0);
-    assert_eq!(replicator.uncommitted_position().map(|(position, _)| position.source_offset), Some(10));
-    assert_eq!(replicator.on_committed().records, 10);
-    assert_eq!(replicator.position().source_offset, 10);
-    assert_eq!(
-        replicator.position().sequences.get(Origin::SOURCE),
-        Sequence::from_offset(0),
-        "not of this producer"
-    );
-    assert_eq!(replicator.wants(), Wants::Produce);
-}
-
-#[test]
-fn an_aborted_transaction_is_copied_again() {
-    let mut replicator = running(0);
-    replicator.on_fetched(vec![Prepared { transactional: true, ..batch(0, 10) }], 10);
-    send(&mut replicator).expect("a batch");
-    replicator.on_outcome(BatchOutcome::Acked { base_offset: 0 }, 0);
-    replicator.on_aborted(0);
-    assert!(replicator.poll_target_end(60_000));
-    replicator.on_target_end(&TargetEnd { log_end: 11, ..nothing() }, 0);
-    assert_eq!(replicator.fetch_offset(), Some(0));
 }
 
 #[test]
@@ -392,17 +355,14 @@ fn what_may_be_written_twice_is_counted_and_carries_no_producer() {
     assert_eq!(replicator.repeated(), 7);
     assert_eq!(replicator.fetch_offset(), Some(50));
     replicator.on_fetched(vec![batch(50, 10), batch(60, 10)], 70);
-    let outgoing = replicator.take_outgoing(&Identities::default(), false).expect("a batch");
+    let outgoing = replicator.take_outgoing(&Identities::default()).expect("a batch");
     let sent = [outgoing.batch.head.to_vec(), outgoing.batch.payload.to_vec()].concat();
     let Some(Ok(Entry::Closed(sent))) = closed_batches(Bytes::from(sent)).next() else { panic!("a batch") };
     assert_eq!((sent.header().producer_id, sent.header().base_sequence), (-1, -1));
-    assert!(
-        replicator.take_outgoing(&Identities::default(), false).is_none(),
-        "order is kept by one in flight"
-    );
+    assert!(replicator.take_outgoing(&Identities::default()).is_none(), "order is kept by one in flight");
     replicator.on_outcome(BatchOutcome::Acked { base_offset: 47 }, 0);
-    assert!(replicator.take_outgoing(&Identities::default(), false).is_some());
-    assert!(replicator.take_outgoing(&Identities::default(), false).is_none());
+    assert!(replicator.take_outgoing(&Identities::default()).is_some());
+    assert!(replicator.take_outgoing(&Identities::default()).is_none());
     assert!(replicator.position().sequences.is_empty());
 }
 
@@ -436,8 +396,8 @@ mod expiry;
 mod first_sequence;
 // Batches that are combined while they wait.
 mod combining;
-// The record behind the commit marker, and compacted topics without transactions.
-mod last_record;
+// Compacted and old records, and requests that arrive late.
+mod layouts;
 // A target that acknowledges batches after it has lost records.
 mod emptied_target;
 // A changed filter.

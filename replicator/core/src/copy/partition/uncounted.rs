@@ -8,7 +8,7 @@
 use super::copied::{Copied, placed};
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
-use crate::copy::position::{Position, Sequence, WrittenBatch};
+use crate::copy::position::{Layout, Position, Sequence, WrittenBatch};
 use crate::offset_map::Run;
 use crate::rewrite::SourceRun;
 
@@ -35,15 +35,33 @@ pub(super) struct Uncounted {
     /// Our batches beyond the position, where they do not simply follow it at the target.
     batches: Option<Vec<WrittenBatch>>,
     offsets: Option<CountedOffsets>,
+    /// The source offset behind the records, according to the position's layout.
+    layout_end: Option<i64>,
 }
 
 impl Uncounted {
     pub(super) fn records(records: Vec<(Origin, i64)>, batches: Option<Vec<WrittenBatch>>) -> Self {
-        Self { records, batches, offsets: None }
+        Self { records, batches, offsets: None, layout_end: None }
     }
 
     pub(super) fn offsets(count: i64, offsets: CountedOffsets) -> Self {
-        Self { records: vec![(Origin::SOURCE, count)], batches: None, offsets: Some(offsets) }
+        Self {
+            records: vec![(Origin::SOURCE, count)],
+            batches: None,
+            offsets: Some(offsets),
+            layout_end: None,
+        }
+    }
+
+    /// Looks the records up in the position's layout, if it has one.
+    pub(super) fn locate(&mut self, position: &Position) {
+        let end_in = |layout: &Layout| layout.end_of(position.source_offset, self.records.clone());
+        self.layout_end = position.layout.as_ref().map(end_in);
+    }
+
+    /// `None` unless the layout has the source offsets of records that remain to be counted off.
+    pub(super) fn layout_end(&self, position: &Position) -> Option<i64> {
+        self.layout_end.filter(|end| position.layout.is_some() && *end > position.source_offset)
     }
 
     pub(super) fn total(&self) -> i64 {
@@ -84,6 +102,7 @@ impl Uncounted {
         if let Some((_, left)) = self.records.iter_mut().find(|(known, _)| *known == origin) {
             *left -= records;
         }
+        copied.on_written(runs);
         let position = &mut copied.position;
         position.sequences.advance(origin, records);
         position.target_offset = (position.target_offset + records).max(copied.map.end().target);
@@ -135,6 +154,7 @@ impl Uncounted {
             position.sequences.advance(*origin, std::mem::take(records));
         }
         position.target_offset += total;
+        position.layout.take_if(|_| total > 0);
         // Offsets include markers, so they are not a number of sequences.
         if let Some((offsets, remote)) = self.offsets.take().zip(remote).filter(|_| total > 0) {
             position.sequences.set(Origin::SOURCE, offsets.next_sequence);

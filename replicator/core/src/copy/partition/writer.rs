@@ -3,10 +3,9 @@
 use super::appending::Appending;
 use super::copied::Copied;
 use super::end_verdict::{EndVerdict, SequenceBasis, began_at_first_sequence, judge};
-use super::in_flight::Sent;
 use super::late_requests::LateRequests;
 use super::outcome::{Interruption, Outgoing, Wants};
-use super::rules::Rules;
+use super::rules::{Delivery, Rules};
 use super::same_offsets::{Doubt, SameOffsets};
 use super::uncounted::{RemoteLog, Uncounted};
 use super::window::{RequestRoom, Window};
@@ -22,10 +21,6 @@ pub(super) enum Writer {
 }
 
 impl Writer {
-    pub(super) fn appending(&self) -> Option<&Appending> {
-        if let Self::Appending(appending) = self { Some(appending) } else { None }
-    }
-
     pub(super) fn appending_mut(&mut self) -> Option<&mut Appending> {
         if let Self::Appending(appending) = self { Some(appending) } else { None }
     }
@@ -59,7 +54,7 @@ impl Writer {
 
     pub(super) fn wants(&self, window: &Window, position: &Position, rules: &Rules) -> Wants {
         match self {
-            Self::Appending(appending) => appending.wants(window, position, rules),
+            Self::Appending(_) => Appending::wants(window, rules),
             Self::SameOffsets(same) => same.wants(window, position, rules),
         }
     }
@@ -74,31 +69,41 @@ impl Writer {
         room: RequestRoom,
     ) -> Result<Option<Outgoing>, Interruption> {
         match self {
-            Self::Appending(appending) => Ok(appending.send(window, copied, rules, identities, room)),
+            Self::Appending(appending) => appending.send(window, copied, rules, identities, room),
             Self::SameOffsets(same) => Ok(same.send(window, &copied.position, rules, identities, room)?),
         }
     }
 
     /// The window has taken in an acknowledgement.
-    pub(super) fn on_acked(&mut self, window: &mut Window, copied: &mut Copied) -> Result<(), Interruption> {
+    pub(super) fn on_acked(
+        &mut self,
+        window: &mut Window,
+        copied: &mut Copied,
+        rules: &Rules,
+    ) -> Result<(), Interruption> {
         match self {
-            Self::Appending(_) => window.settle_skipped(copied),
-            Self::SameOffsets(same) => same.on_acked(window, copied)?,
+            Self::Appending(appending) => {
+                window.settle_skipped(copied);
+                appending.clear_queued(window, copied, rules)
+            }
+            Self::SameOffsets(same) => Ok(same.on_acked(window, copied)?),
         }
-        Ok(())
     }
 
     /// A batch got no response, and may still arrive.
-    pub(super) fn on_unanswered(&mut self, sent: &Sent, rules: &Rules) {
+    pub(super) fn on_unanswered(&mut self, rules: &Rules) {
         match self {
-            Self::Appending(appending) => appending.late.on_unanswered(sent, rules.old_before_ms),
+            Self::Appending(_) if rules.settings.delivery == Delivery::AtLeastOnce => {}
+            Self::Appending(appending) => appending.late = LateRequests::pending(),
             Self::SameOffsets(same) => same.doubt = Doubt::RAISED,
         }
     }
 
-    pub(super) fn rule_out_late_requests(&mut self) {
+    /// Nobody has to wait for an earlier request any more. `were_any` means that some got no response.
+    pub(super) fn end_wait_for_late_requests(&mut self, were_any: bool) {
         match self {
-            Self::Appending(appending) => appending.late = LateRequests::NONE,
+            Self::Appending(appending) if were_any => appending.late.end_wait(),
+            Self::Appending(appending) => appending.late = LateRequests::default(),
             Self::SameOffsets(same) => same.doubt = Doubt::None,
         }
     }
@@ -106,7 +111,7 @@ impl Writer {
     /// The target's end is read now.
     pub(super) fn on_reading_end(&mut self, now_ms: u64) {
         match self {
-            Self::Appending(appending) => appending.on_reading_end(now_ms),
+            Self::Appending(appending) => appending.late.on_reading_end(now_ms),
             Self::SameOffsets(same) => same.doubt.on_reading_end(now_ms),
         }
     }
@@ -121,7 +126,9 @@ impl Writer {
     ) -> EndVerdict {
         let basis = match self {
             Self::Appending(appending) => {
-                appending.on_target_end(tail, copied, rules);
+                if let Some(verdict) = appending.on_target_end(tail, copied, rules, is_new_at_target) {
+                    return verdict;
+                }
                 if copied.adopts_sequences { SequenceBasis::Adopted } else { SequenceBasis::Exact }
             }
             Self::SameOffsets(same) => {
@@ -150,7 +157,7 @@ impl Writer {
     /// The target has the `written` records beyond the position. Returns what the partition counts off.
     pub(super) fn on_counted(
         &mut self,
-        written: Uncounted,
+        mut written: Uncounted,
         tail: &TargetEnd,
         copied: &mut Copied,
         rules: &Rules,
@@ -161,6 +168,7 @@ impl Writer {
         if written.total() == 0 {
             copied.position.target_offset = copied.position.target_offset.max(tail.log_end);
         }
+        written.locate(&copied.position);
         written
     }
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{Alignment, EmptiedTarget, NoticedLoss, Origin, Position, Sequence};
+use super::{Alignment, EmptiedTarget, Layout, NoticedLoss, Origin, Position, Sequence};
 use crate::copy::LateRange;
 use crate::offset_map::OffsetMap;
 use crate::state_record::StoredPosition;
@@ -25,8 +25,9 @@ impl Position {
             accepted_fetch: self.accepted_fetch.filter(|(offset, _)| *offset == self.source_offset),
             sequence_shift: self.sequence_shift.value(),
             filter_hash: self.filter_hash,
-            marker_follows: self.marker_follows,
-            continues_by_sequence: self.continues_by_sequence,
+            producer_serial: self.producer_serial,
+            has_late_requests: self.has_late_requests,
+            layout: self.layout.as_ref().map(|layout| layout.encode(origins)).unwrap_or_default(),
             outlives_source: self.outlives_source,
             noticed_loss: self.noticed_loss,
             emptied: self.emptied,
@@ -50,8 +51,9 @@ impl Position {
             sequence_shift: Sequence::from_offset(stored.sequence_shift.into()),
             filter_hash: stored.filter_hash,
             target_offset: stored.target_offset,
-            marker_follows: stored.marker_follows,
-            continues_by_sequence: stored.continues_by_sequence,
+            producer_serial: stored.producer_serial,
+            has_late_requests: stored.has_late_requests,
+            layout: Layout::decode(&stored.layout, origins),
             outlives_source: stored.outlives_source,
             noticed_loss: stored.noticed_loss,
             emptied: stored.emptied,
@@ -74,7 +76,7 @@ impl StoredPosition {
         let mut alignment = self.alignment.clone()?;
         // A copy that was made before offsets had to be equal may never have been aligned. Equal ends prove nothing, because a
         // marker of the flow can make up for an offset that it has left out.
-        let has_other_offsets = reverse.source_offset != reverse.copy_end()
+        let has_other_offsets = reverse.source_offset != reverse.target_offset
             || OffsetMap::restore(&reverse.map).is_ok_and(|map| !map.has_equal_offsets());
         let unaligned = (has_other_offsets && reverse.target_offset > 0).then(|| {
             vec![LateRange {
@@ -108,11 +110,6 @@ impl StoredPosition {
             .map(Sequence::from_offset)
     }
 
-    /// The target offset behind the copy, including the marker of its last transaction.
-    pub fn copy_end(&self) -> i64 {
-        self.target_offset + i64::from(self.marker_follows)
-    }
-
     /// This position behind source offsets that have only copies of the target's records, whose originals are below `target_end`. `None`
     /// if the partition has unfinished work at this position.
     pub fn passing_to(&self, source_offset: i64, target_end: i64) -> Option<Self> {
@@ -128,13 +125,11 @@ impl StoredPosition {
         {
             return None;
         }
-        let mut passed =
-            Self { source_offset, leader_epoch: -1, continues_by_sequence: false, ..self.clone() };
+        let mut passed = Self { source_offset, leader_epoch: -1, ..self.clone() };
         // Without sequences, a flow takes everything behind its target offset for records that it may write twice.
         if alignment.is_some() || self.sequences.is_empty() {
             passed.target_offset =
                 if alignment.is_some() { source_offset } else { target_end.max(self.target_offset) };
-            passed.marker_follows = false;
         }
         Some(passed)
     }
@@ -168,16 +163,17 @@ mod tests {
 
     #[test]
     fn a_position_is_the_same_after_it_was_stored() {
-        for (offset, marker_follows, continues_by_sequence) in
+        for (offset, has_all, has_layout) in
             [(0, false, false), (5, true, false), ((1 << 31) + 7, false, true)]
         {
             let position = Position {
-                filter_hash: marker_follows.into(),
-                remote_topic: marker_follows.then(|| "east.orders".into()),
-                marker_follows,
-                continues_by_sequence,
-                outlives_source: marker_follows,
-                accepted_fetch: marker_follows.then_some((offset, 0)),
+                filter_hash: has_all.into(),
+                remote_topic: has_all.then(|| "east.orders".into()),
+                producer_serial: has_all.into(),
+                has_late_requests: has_all,
+                layout: has_layout.then(Layout::default),
+                outlives_source: has_all,
+                accepted_fetch: has_all.then_some((offset, 0)),
                 ..Position::beginning_at(Uuid::ZERO, offset)
             };
             let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());

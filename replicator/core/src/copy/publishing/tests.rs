@@ -26,18 +26,9 @@ fn changed_positions_are_written_once_and_one_write_at_a_time() {
     let (mut publisher, mut partitions) = moved();
     assert_eq!(offsets(&publisher.poll(&mut partitions).expect("due")), [(1, 110)]);
     publisher.on_interval();
-    assert!(publisher.poll(&mut partitions).is_none() && !publisher.begin_commit());
+    assert!(publisher.poll(&mut partitions).is_none());
     publisher.on_written(WRITTEN, &mut partitions);
     assert!(publisher.poll(&mut partitions).expect("still due").is_empty());
-}
-
-#[test]
-fn nothing_is_written_beside_a_commit_not_even_at_the_end() {
-    let (mut publisher, mut partitions) = moved();
-    assert!(publisher.begin_commit());
-    assert!(publisher.poll(&mut partitions).is_none() && publisher.poll_last(&mut partitions).is_empty());
-    publisher.end_commit();
-    assert_eq!(offsets(&publisher.poll(&mut partitions).expect("due")), [(1, 110)]);
 }
 
 #[test]
@@ -90,9 +81,6 @@ fn a_position_that_may_need_a_refill_is_neither_stored_nor_released() {
         }
         fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
             Some(&mut self.replicator)
-        }
-        fn is_behind(&self) -> bool {
-            false
         }
         fn awaits_refill(&self) -> bool {
             self.awaits_refill

@@ -11,7 +11,7 @@ pub(super) use position::position;
 
 use super::codec::Reader;
 use super::{Key, NEWEST_VERSION, PRODUCER_SEPARATOR, StateRecordError, StoredPosition, Value};
-use crate::copy::{EmptiedTarget, TransactionalId};
+use crate::copy::EmptiedTarget;
 
 /// Version 0.3.0 stored the ends of a topic's refill in a document of its own, whose name continues with that of the topic and `#0`.
 const REFILL_NOTE: &str = "document/pair-refill/";
@@ -95,9 +95,8 @@ fn with_producer_id(mut key: Key, value: Option<&Value>) -> Key {
     if let Key::Producer { flow: name, transactional: true, .. } = &mut key
         && let Some(Value::Producer { producer_id, .. }) = value
         && !name.contains(PRODUCER_SEPARATOR)
-        && let Ok(shard) = name.parse()
     {
-        *name = TransactionalId::first_of(&shard).stored_name(*producer_id);
+        *name = format!("{name}{PRODUCER_SEPARATOR}0{PRODUCER_SEPARATOR}{producer_id}");
     }
     key
 }

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 
 use crate::copy::{
-    Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, LateRange, Layout, LeftPosition, NoticedLoss, Truncation, TruncationKind,
 };
 use crate::state_record::codec::Reader;
 use crate::state_record::{StateRecordError, StoredPosition};
@@ -39,8 +39,10 @@ pub(in crate::state_record) fn position(input: &mut Reader<'_>) -> Result<Stored
             .find_map(|(offset, epoch)| Some((offset.parse().ok()?, epoch))),
         sequence_shift: fields.value("#shift"),
         filter_hash: fields.value("#filter"),
-        marker_follows: fields.has("#marker"),
-        continues_by_sequence: fields.has("#stretch"),
+        producer_serial: 0,
+        has_late_requests: false,
+        // In a stretch, records with consecutive offsets followed a transaction. Its `#marker` is found like another writer's.
+        layout: if fields.has("#stretch") { Layout::default().encode(&[]) } else { Bytes::new() },
         outlives_source: fields.has("#outlives"),
         noticed_loss: fields.noticed_loss(),
         emptied: fields.emptied(),

@@ -55,8 +55,11 @@ fn each_entry_among_the_sequences_becomes_its_field_and_is_stored_again() {
             vec![("#shift", 9), ("#filter", -4)],
             StoredPosition { sequence_shift: 9, filter_hash: -4, ..plain() },
         ),
-        (vec![("#marker", 1)], StoredPosition { marker_follows: true, ..plain() }),
-        (vec![("#stretch", 1)], StoredPosition { continues_by_sequence: true, ..plain() }),
+        (vec![("#marker", 1)], plain()),
+        (
+            vec![("#stretch", 1)],
+            StoredPosition { layout: crate::copy::Layout::default().encode(&[]), ..plain() },
+        ),
         (vec![("#outlives", 1)], StoredPosition { outlives_source: true, ..plain() }),
         (vec![("#lost:0", 1), ("#short:7", 1)], lost(Some(0), Some(7), None)),
         (vec![("#shortened:1099511627776:-1", 1)], truncated(TruncationKind::Shortened)),

@@ -46,7 +46,7 @@ pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
 }
 
 pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
-    let ReverseFlow { is_derived, way_back, lacks, lacks_transactions } = &facts.reverse;
+    let ReverseFlow { is_derived, way_back, lacks } = &facts.reverse;
     let id = format!("{}--{}", facts.target.alias, facts.source.alias);
     match lacks {
         Err(reason) => findings.unknown(&format!("whether Strait has the permissions for {id} is"), reason),
@@ -55,15 +55,6 @@ pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
             "grant them to Strait's principal; docs/security.md lists what a failover needs",
         ),
         Ok(_) => {}
-    }
-    if *lacks_transactions {
-        findings.warning(
-            format!(
-                "{} does not offer transactions, so {id} cannot copy compacted topics and old records",
-                facts.source.alias
-            ),
-            format!("after the move, run `strait flow update {id} delivery=at_least_once`"),
-        );
     }
     match way_back {
         WayBack::Unfit { reason } => {

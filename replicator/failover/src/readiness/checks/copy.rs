@@ -8,7 +8,7 @@ use crate::readiness::text::{between, counted, seconds};
 
 /// A partition that waits for longer is held up by something.
 const WAITING_SECONDS: f64 = 60.0;
-/// Three times the timeout of a flow's transactions.
+/// Three times the timeout of the transactions that earlier releases may have left open.
 const HANGING_MS: i64 = 60_000;
 
 pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {

@@ -58,11 +58,11 @@ impl From<Isolation> for IsolationLevel {
 choice! {
     /// How duplicates are prevented.
     pub enum Delivery {
-        /// By sequences, which the target compares; records that these can't protect go in transactions.
+        /// By sequences, which the target compares.
         ExactlyOnce = "exactly_once",
-        /// Every batch goes in a transaction, together with its position.
+        /// Another name for `exactly_once`.
         Transactions = "transactions",
-        /// Never by transactions, and by sequences only if topics keep their names. Records can be written again after a failure.
+        /// By sequences only if topics keep their names. Otherwise, records can be written again after a failure.
         AtLeastOnce = "at_least_once",
     }
 }

@@ -212,10 +212,9 @@ keys! {
         }
 
         "Delivery" {
-            /// Delivery guarantee. `exactly_once` uses idempotent produce requests, and transactions only where idempotence is
-            /// not enough. `transactions` writes every batch in a transaction. `at_least_once` can duplicate records after a
-            /// failure.
-            delivery: Delivery = Delivery::ExactlyOnce, example: "\"transactions\"";
+            /// Delivery guarantee. `exactly_once` uses idempotent produce requests, and `transactions` is another name for it.
+            /// `at_least_once` uses no producer id if the flow renames topics, and can then duplicate records after a failure.
+            delivery: Delivery = Delivery::ExactlyOnce, example: "\"at_least_once\"";
             /// Isolation level of reads. `read_uncommitted` copies records of aborted and open transactions too.
             isolation: Isolation = Isolation::ReadCommitted, example: "\"read_uncommitted\"";
             /// Which timestamps to copy from topics with LogAppendTime. `source` copies the time at which the source appended the

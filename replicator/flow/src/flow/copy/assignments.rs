@@ -105,9 +105,6 @@ impl CopyTask {
         let has_new_settings = copied.assignment.differs_in_settings(&assignment);
         copied.update(assignment, flow);
         self.apply_offset_rules(index);
-        if moved || has_new_epoch {
-            self.doubt_markers(index);
-        }
         if moved {
             self.with_partition(index, |copied| copied.replicator.reset(now_ms));
         } else if has_new_settings && self.retry_refused_partition(index) {
@@ -133,9 +130,6 @@ impl CopyTask {
         let of_topic = chunks.into_iter().filter(|(of, _)| *of == topic_id).map(|(_, chunk)| chunk);
         copied.replicator.restore_chunks(of_topic.collect());
         *copied.rewriter.left_out() = self.context.losses.left_out(&copied.assignment.name);
-        if self.transaction.is_unavailable() {
-            copied.without_transactions();
-        }
         let is_held = copied.assignment.held.is_some();
         let recreated_at = copied.assignment.recreated_at.filter(|_| !is_held);
         if let Some(state) = copied.assignment.held.clone() {
@@ -146,7 +140,8 @@ impl CopyTask {
         self.copied.push(Some(copied));
         self.apply_offset_rules(index);
         if !self.unanswered.may_arrive_at(now_ms) {
-            self.with_partition(index, |copied| copied.replicator.rule_out_late_requests());
+            let were_any = self.unanswered.were_any();
+            self.with_partition(index, |copied| copied.replicator.end_wait_for_late_requests(were_any));
         }
         if let Some(stopped_at) = recreated_at {
             self.apply_loss_rules(index, |rules| rules.on_recreated(stopped_at));
@@ -178,7 +173,6 @@ impl CopyTask {
         source.sessions.want(index, None);
         // Its name is gone, so that it can't be taken out of a session that continues.
         source.sessions.reset();
-        self.transaction.on_removed(&copied.replicator);
         if copied.replicator.has_in_flight() {
             self.unanswered.add(self.now_ms());
         }

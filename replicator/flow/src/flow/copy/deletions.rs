@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::copy::{PartitionState, deletion_obstacle};
 use strait_replicator_core::group::{ByPartition, Translated};
 use strait_wire::batch::{Entry, closed_batches};
@@ -237,7 +238,7 @@ async fn end_of_copies(
             match entry.map_err(|error| error.to_string())? {
                 Entry::Closed(batch)
                     if batch.header().attributes.is_control()
-                        || own.contains(&batch.header().producer_id) =>
+                        || own.contains(&Identity::published_id(batch.header().producer_id)) =>
                 {
                     next = next.max(batch.header().next_offset());
                 }

@@ -70,10 +70,7 @@ mod settings;
 mod status;
 // The end of remote partitions, read before anything is sent.
 mod target_end;
-// The flow's transaction, for batches that sequences can't protect.
-mod transaction;
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::pin;
 use std::rc::Rc;
@@ -84,8 +81,8 @@ use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
-    Abilities, FailedCommits, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher,
-    Route, Settings, Side, Suspicion, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
+    Abilities, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings,
+    Side, Suspicion, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shared_limit::SharedLimit;
@@ -110,7 +107,7 @@ use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::flow::offsets::question::Question;
 use crate::flow::offsets::translator::Translator;
 use crate::internal_topic::{InternalTopic, InternalTopicError};
-use crate::state_topic::{StateError, StateTopic};
+use crate::state_topic::{StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
 use changed::Changed;
@@ -126,14 +123,10 @@ use partition::CopiedPartition;
 use produce::TargetSide;
 pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
-pub use transaction::coordinator::offers_transactions;
-pub(super) use transaction::coordinator::{Coordinator, Fencing};
-pub(super) use transaction::lost_markers;
 
 use open_transactions::OpenTransaction;
 use status::{Shown, Totals};
 use target_end::{EndsRead, TAILS_AT_ONCE};
-use transaction::{LackingMarkers, TransactionAnswer, TransactionClient};
 
 /// Between looks at what waits for time only.
 const TICK: Duration = Duration::from_millis(100);
@@ -169,12 +162,9 @@ pub(super) struct CopyContext {
     pub(super) generation: i64,
     /// The previous owner left no request that may still reach the target.
     pub(super) follows_clean_stop: bool,
-    /// The transactional ids under which the previous owner could not be fenced at the start.
-    pub(super) unfenced: Vec<TransactionalId>,
-    pub(super) failed_commits: Rc<RefCell<FailedCommits>>,
     pub(super) lease: watch::Receiver<Lease>,
     pub(super) bounds: Bounds,
-    /// Age from which on records go in transactions.
+    /// Age from which on the target may expire the producer of a record at once.
     pub(super) old_after_ms: i64,
     pub(super) assignments: mpsc::Receiver<Vec<Assignment>>,
     pub(super) questions: mpsc::Receiver<Question>,
@@ -231,10 +221,9 @@ enum Event {
     LeaseChanged,
     Tails(i32, EndsRead),
     Classified(Result<super::provenance::Classified, StateError>),
-    Transaction(TransactionAnswer),
-    BlockedIds(Vec<LackingMarkers>),
     SetAside(SetAside),
-    PositionsWritten(Stored, Result<(), StateError>),
+    /// With whether the write counts.
+    PositionsWritten(Stored, Result<bool, StateError>),
     OffsetSyncsWritten(Result<(), InternalTopicError>),
     HandedOver(Handed, Result<(), InternalTopicError>),
     SourceRange(SourceRange),
@@ -278,9 +267,9 @@ pub(super) struct CopyTask {
     admissions: TopicAdmissions,
     unknown_producers: UnknownProducers,
     empty_targets: empty_targets::EmptyTargets,
-    transaction: TransactionCycle,
-    transaction_client: TransactionClient,
     publisher: PositionPublisher,
+    /// The owners in the state topic, as of the last write that a partition has waited for.
+    owners: Rc<Mutex<StateView>>,
     /// Partitions for which the loss rules can continue.
     needing_loss_rules: BTreeSet<usize>,
     /// Requests of operators that were carried out, until the state topic has their result.
@@ -328,7 +317,6 @@ impl CopyTask {
         Self {
             traffic: context.status.traffic(&context.flow.id()),
             budget: Budget::new(context.bounds),
-            transaction_client: TransactionClient::new(&context),
             unanswered: UnansweredRequests::at_start(context.follows_clean_stop),
             context,
             started: Instant::now(),
@@ -344,8 +332,8 @@ impl CopyTask {
             admissions: TopicAdmissions::default(),
             unknown_producers: UnknownProducers::default(),
             empty_targets: empty_targets::EmptyTargets::default(),
-            transaction: TransactionCycle::default(),
             publisher: PositionPublisher::default(),
+            owners: Rc::new(Mutex::new(StateView::of_owners())),
             needing_loss_rules: BTreeSet::new(),
             requests_in_write: BTreeMap::new(),
             usage: Usage::default(),
@@ -445,7 +433,7 @@ impl CopyTask {
     fn has_stopped(&self) -> bool {
         let Some(since) = self.stopping_since else { return false };
         let is_drained = || self.copied.iter().flatten().all(|copied| copied.replicator.is_idle());
-        let is_answered = self.transaction.is_idle() && !self.is_handing_over() && !self.has_in_flight();
+        let is_answered = !self.is_handing_over() && !self.has_in_flight();
         is_answered && (!self.may_send() || is_drained()) || since.elapsed() >= DRAIN + LAST_RESPONSES
     }
 
@@ -476,7 +464,6 @@ impl CopyTask {
             self.poll_loss_rules();
             self.read_target_ends();
             self.ask_about_empty_targets();
-            self.advance_transaction(now_ms);
             self.publish_positions();
             if self.may_send() {
                 self.produce(now_ms);
@@ -520,8 +507,6 @@ impl CopyTask {
             Event::LeaseChanged => self.watch_lease(),
             Event::Tails(id, read) => self.on_target_ends(id, read),
             Event::Classified(result) => self.on_classified(result),
-            Event::Transaction(answer) => self.on_transaction_answer(answer),
-            Event::BlockedIds(found) => self.on_blocked_ids(found),
             Event::SetAside(set_aside) => self.on_set_aside(set_aside),
             Event::SourceRange(range) => self.on_source_range(range),
             Event::EmptyTargets(answers) => self.on_empty_targets(answers),
@@ -552,7 +537,6 @@ impl CopyTask {
             && !self.rate_limit.is_in_debt()
             && !self.padding_limit.is_in_debt()
             && !self.topic_rate_limits.iter().any(SharedLimit::has_waiting)
-            && !self.transaction.is_needed()
             && self.sources.iter_mut().all(|(_, (broker, _))| broker.connection.is_some())
             && self
                 .targets
@@ -607,8 +591,8 @@ impl CopyTask {
         if copied.replicator.is_recovering() {
             target.recovering.insert(index);
         }
-        if copied.replicator.has_spoiled_transaction() {
-            self.transaction.on_spoiled();
+        if copied.replicator.take_unstored_layout() {
+            self.publisher.store_layout(index);
         }
         match copied.replicator.wants() {
             Wants::Nothing => {}
@@ -617,8 +601,7 @@ impl CopyTask {
                     target.rounds.ready.push_back(index);
                 }
             }
-            Wants::Transaction if !self.transaction.takes(index) => self.transaction.want(index),
-            Wants::Produce | Wants::Transaction => {
+            Wants::Produce => {
                 if !std::mem::replace(&mut copied.ready, true) {
                     target.push_ready(index, &mut copied.pipeline);
                 }
@@ -647,8 +630,6 @@ impl CopyTask {
         self.publish_offset_syncs();
         self.ask_leader_ends();
         self.look_for_open_transactions();
-        self.look_at_blocked_ids();
-        self.retry_marker_check();
         self.retry_refused();
         self.watch_offsets();
         self.resume_awaiting();
@@ -675,10 +656,6 @@ impl PartitionSlot for CopiedPartition {
 
     fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
         Some(&mut self.replicator)
-    }
-
-    fn is_behind(&self) -> bool {
-        self.replicator.has_unsent_records(self.source.end)
     }
 
     fn awaits_refill(&self) -> bool {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
     BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, PendingDeletions, Position,
-    ReadReplica, Settings, SourceLog, StateName, Suspicion, TransactionUse, WriteRules,
+    ReadReplica, Settings, SourceLog, StateName, Suspicion, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{Editor, RewriteRules, Rewriter, Timestamps};
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::awaiting::Awaited;
 use super::caught_up::CaughtUp;
 use crate::configuration;
-use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
+use crate::configuration::{Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
 use crate::flow::settings::Request;
 use crate::status::{BehindTransaction, FlowTraffic, PartitionStatus, PartitionTraffic, SourceEnd};
@@ -80,7 +80,6 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) poison: Option<((i64, i64), PartitionState)>,
     /// What a person asked for; nothing is fetched until it is done.
     pub(in crate::flow) request: Option<Request>,
-    write_rules: WriteRules,
     caught_up: CaughtUp,
     /// Since when an open transaction is all that is ahead, and the state that says so.
     pub(in crate::flow) blocked_since_ms: Option<u64>,
@@ -118,14 +117,9 @@ impl CopiedPartition {
         let remote_topic = Some(assignment.target.topic.as_str().into());
         let (position, rules) =
             (Position { remote_topic, ..assignment.position.clone() }, rules(&assignment, flow));
-        let mut write_rules = write_rules(&assignment, flow, &rules);
         let keeps_offsets = flow.keeps_offsets(&assignment.name.topic);
-        if keeps_offsets {
-            // The marker of a transaction of ours would take a record's offset.
-            write_rules.transactions = TransactionUse::Never;
-        }
         let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
-        replicator.set_rules(write_rules);
+        replicator.set_rules(write_rules(&assignment, &rules));
         let (mut rewriter, record_rules) = (Rewriter::new(rules), flow.record_rules(&assignment.name.topic));
         replicator.set_filter_hash(record_rules.filter_hash());
         *rewriter.editor() = Editor::new(record_rules);
@@ -159,7 +153,6 @@ impl CopiedPartition {
             is_paused: flow.is_paused(&assignment.name.topic, assignment.name.partition),
             poison: None,
             request: None,
-            write_rules,
             caught_up: CaughtUp::new(now_ms),
             blocked_since_ms: None,
             blocked: None,
@@ -191,20 +184,10 @@ impl CopiedPartition {
     /// Follows settings of the flow.
     pub(in crate::flow) fn follow(&mut self, assignment: &Assignment, flow: &Flow) {
         self.rewriter.set_rules(rules(assignment, flow));
-        // Another `delivery` restarts the flow, and a target that refused transactions is not asked again.
-        let transactions = self.write_rules.transactions;
-        self.write_rules =
-            WriteRules { transactions, ..write_rules(assignment, flow, self.rewriter.rules()) };
-        self.replicator.set_rules(self.write_rules);
+        self.replicator.set_rules(write_rules(assignment, self.rewriter.rules()));
         self.is_paused = flow.is_paused(&assignment.name.topic, assignment.name.partition);
         self.policies = flow.loss_policies(&assignment.name.topic);
         self.rate_limit = flow.rate_limit_of(&assignment.name.topic);
-    }
-
-    /// The target takes no transactions of ours.
-    pub(in crate::flow) fn without_transactions(&mut self) {
-        self.write_rules.transactions = TransactionUse::Never;
-        self.replicator.set_rules(self.write_rules);
     }
 
     /// The broker of the source from which it is fetched.
@@ -372,13 +355,8 @@ impl CopiedPartition {
     }
 }
 
-fn write_rules(assignment: &Assignment, flow: &Flow, rewrite: &RewriteRules) -> WriteRules {
+fn write_rules(assignment: &Assignment, rewrite: &RewriteRules) -> WriteRules {
     WriteRules {
-        transactions: match flow.delivery {
-            Delivery::ExactlyOnce => TransactionUse::WhereNeeded,
-            Delivery::Transactions => TransactionUse::Always,
-            Delivery::AtLeastOnce => TransactionUse::Never,
-        },
         source_is_compacted: assignment.source_is_compacted,
         coalesce: CoalesceRules {
             small_batch_bytes: rewrite.small_batch_bytes,

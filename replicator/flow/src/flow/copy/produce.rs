@@ -4,10 +4,9 @@
 mod pipelines;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::copy::{BatchOutcome, PartitionState, RequestLoad, RequestRoom, Wants};
+use strait_client::{Connection, ConnectionError, Pending};
+use strait_replicator_core::copy::{BatchOutcome, RequestLoad, RequestRoom, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -37,11 +36,6 @@ struct Batches {
     /// Partitions that have further records, whether queued or still at the source.
     behind: usize,
     is_combined: bool,
-    transactional: bool,
-    /// A partition has its first batch of the transaction in the request.
-    needs_verification: bool,
-    /// Partitions that stay ready, because the pacing of transactions holds them back.
-    held_back: usize,
 }
 
 impl CopyTask {
@@ -49,7 +43,7 @@ impl CopyTask {
         let ready = self.targets.iter_mut().filter(|(_, (_, side))| side.has_ready());
         for id in ready.map(|(id, _)| id).collect::<Vec<i32>>() {
             self.move_busy_partitions(id, now_ms);
-            for at in self.targets.get(id).1.pipelines_in_turn() {
+            for at in 0..self.targets.get(id).1.pipelines.len() {
                 while self.produce_to(id, at, now_ms) {}
             }
         }
@@ -69,36 +63,18 @@ impl CopyTask {
         let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
             return false;
         };
-        let Batches {
-            stamped,
-            taken,
-            bytes,
-            backlogged,
-            behind,
-            is_combined,
-            transactional,
-            needs_verification,
-            held_back,
-        } = self.take_batches(id, at, now_ms);
-        if held_back > 0 {
-            self.wake_for_turn(id, at, now_ms);
-        }
-        let side = &mut self.targets.get(id).1;
+        let Batches { stamped, taken, bytes, backlogged, behind, is_combined } =
+            self.take_batches(id, at, now_ms);
         if taken.is_empty() {
-            // Partitions that kept their last record out of the transaction may have stood before others.
-            return side.pipelines[at].ready.len() > held_back;
+            return false;
         }
-        if transactional {
-            side.pacing.on_request(at, bytes, needs_verification, now_ms);
-        }
-        let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
+        let response = Some(self.send_produce(&connection, stamped, &taken));
         let sent = self.budget.target.on_request(now_ms);
         let pipeline = &mut self.targets.get(id).1.pipelines[at];
         pipeline.in_flight.push_back(InFlight {
             response,
             load: RequestLoad { bytes, backlogged, is_behind: 2 * behind > taken.len(), is_combined },
             taken,
-            transactional,
             sent,
             sent_at: Instant::now(),
         });
@@ -107,19 +83,6 @@ impl CopyTask {
         pipeline.has_backlog = backlogged > 0 || !pipeline.ready.is_empty();
         self.await_oldest(id, at);
         true
-    }
-
-    /// No response announces the time at which this pipeline may send a partition's first batch.
-    fn wake_for_turn(&mut self, id: i32, at: usize, now_ms: u64) {
-        let side = &mut self.targets.get(id).1;
-        let Some(turn_ms) = side.pacing.next_turn(at, now_ms) else { return };
-        if std::mem::replace(&mut side.wakes_at_ms, turn_ms) != turn_ms {
-            let due = self.started + Duration::from_millis(turn_ms);
-            self.events.push(Box::pin(async move {
-                tokio::time::sleep_until(due).await;
-                Event::Timer
-            }));
-        }
     }
 
     fn await_oldest(&mut self, id: i32, at: usize) {
@@ -134,7 +97,6 @@ impl CopyTask {
         connection: &Connection,
         batches: Vec<StampedBatch>,
         taken: &[Taken],
-        transactional: bool,
     ) -> Result<Pending<ProduceRequest>, ConnectionError> {
         let assignments = || {
             taken
@@ -142,28 +104,22 @@ impl CopyTask {
                 .filter_map(|taken: &Taken| self.copied[taken.index].as_ref())
                 .map(|copied| &copied.assignment)
         };
-        let mut highest = connection.version_of::<ProduceRequest>().unwrap_or(3);
-        if transactional {
-            highest = highest.min(TRANSACTIONAL_PRODUCE_VERSION);
-        }
+        let highest = connection.version_of::<ProduceRequest>().unwrap_or(3);
         let version = version(highest, assignments());
-        let mut request = build_request(assignments().zip(batches).collect(), version, PRODUCE_TIMEOUT_MS);
-        if transactional {
-            request.transactional_id = Some(self.transaction_client.id().to_owned());
-        }
+        let request = build_request(assignments().zip(batches).collect(), version, PRODUCE_TIMEOUT_MS);
         connection.submit(&request, version)
     }
 
-    /// One batch of each ready partition up to a request's size, all in the transaction or all not.
+    /// One batch of each ready partition up to a request's size.
     fn take_batches(&mut self, id: i32, at: usize, now_ms: u64) -> Batches {
-        let side = &mut self.targets.get(id).1;
+        let (broker, side) = self.targets.get(id);
+        // A partition has only one old batch in flight, so it sends more with each round trip if it combines them.
+        let is_far = broker.is_far();
         let (limit, is_target_slow) =
             (side.request_limit.bytes(now_ms), side.pipelines[at].pace.pays_to_combine(now_ms));
-        let (transaction_room, has_turn) = (side.pacing.room(), side.pacing.next_turn(at, now_ms).is_none());
         let ready = &mut side.pipelines[at].ready;
         let (stamped, taken) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
-        let (mut batches, mut kind) =
-            (Batches { stamped, taken, is_combined: is_target_slow, ..Batches::default() }, None);
+        let mut batches = Batches { stamped, taken, is_combined: is_target_slow, ..Batches::default() };
         let (sent_ms, mut changed) = (unix_ms(), Vec::with_capacity(ready.len()));
         let began = Instant::now();
         for _ in 0..ready.len() {
@@ -174,37 +130,14 @@ impl CopyTask {
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.ready = false;
             copied.replicator.set_old_before(sent_ms - self.context.old_after_ms);
-            let wants = copied.replicator.wants();
-            let in_transaction = self.transaction.takes(index);
-            if matches!(wants, Wants::Nothing | Wants::Round)
-                || (wants == Wants::Transaction && !in_transaction)
-            {
+            if copied.replicator.wants() != Wants::Produce {
                 changed.push(index);
-                continue;
-            }
-            let is_first = wants == Wants::Transaction && copied.replicator.needs_verification();
-            let is_held_back =
-                wants == Wants::Transaction && batches.bytes >= transaction_room || is_first && !has_turn;
-            if is_held_back
-                && !batches.taken.is_empty()
-                && kind == Some(wants)
-                && batches.bytes >= transaction_room
-            {
-                // It keeps its place, so that every partition gets its turn.
-                copied.ready = true;
-                ready.push_front(index);
-                break;
-            }
-            if is_held_back || *kind.get_or_insert(wants) != wants {
-                batches.held_back += usize::from(is_held_back);
-                copied.ready = true;
-                ready.push_back(index);
                 continue;
             }
             let overhead = PARTITION_OVERHEAD + copied.assignment.target.topic.len();
             let room = RequestRoom {
                 bytes: limit.saturating_sub(REQUEST_OVERHEAD + batches.bytes + overhead),
-                is_target_slow,
+                is_target_slow: is_target_slow || is_far && copied.replicator.is_next_batch_old(),
             };
             if !batches.taken.is_empty() && copied.replicator.next_batch_bytes() > room.bytes {
                 copied.ready = true;
@@ -212,11 +145,8 @@ impl CopyTask {
                 break;
             }
             let held = copied.replicator.held_bytes();
-            if let Some(outgoing) =
-                copied.replicator.take_outgoing_within(&self.context.identities, in_transaction, room)
-            {
+            if let Some(outgoing) = copied.replicator.take_outgoing_within(&self.context.identities, room) {
                 batches.bytes += outgoing.size + overhead;
-                batches.needs_verification |= is_first;
                 batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, sent_ms) });
                 batches.stamped.push(outgoing.batch);
                 batches.backlogged += usize::from(copied.replicator.next_batch_bytes() > 0);
@@ -233,7 +163,7 @@ impl CopyTask {
         for index in changed {
             self.touch(index);
         }
-        Batches { transactional: kind == Some(Wants::Transaction), ..batches }
+        batches
     }
 
     /// The response to the oldest request of a pipeline.
@@ -266,9 +196,6 @@ impl CopyTask {
             );
         }
         side.request_limit.on_response(REQUEST_OVERHEAD + request.load.bytes, throttle_ms, now_ms);
-        if request.transactional {
-            side.pacing.on_response(request.load.bytes, throttle_ms);
-        }
         self.budget.target.on_response(request.sent, request.load.bytes, now_ms);
         self.traffic.produces.observe(elapsed.as_secs_f64());
         self.await_oldest(id, at);
@@ -292,8 +219,6 @@ impl CopyTask {
             Some(_) => broker.pool.on_failed(),
             None => broker.on_failed(now_ms),
         }
-        let in_transaction = failed.in_flight.iter().filter(|request| request.transactional);
-        side.pacing.on_lost(in_transaction.map(|request| request.load.bytes).sum());
         let largest =
             failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.load.bytes).max().unwrap_or(0);
         let is_closed = matches!(error, ConnectionError::Closed { .. });
@@ -342,8 +267,6 @@ impl CopyTask {
         let (topic, partition) = (&copied.assignment.target.topic, copied.assignment.name.partition);
         let next = match code {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED => "grant Strait's principal Write on that topic",
-            // A leader answers so when two verifications of a transaction meet, and the first retry mends that.
-            ErrorCode::NOT_ENOUGH_REPLICAS if *copied.state() == PartitionState::Running => return,
             _ => "reading the end of that partition to find out which records were written",
         };
         self.report(format!("the target returned {code} for a write to {topic}-{partition}; {next}"));

@@ -23,7 +23,7 @@ enum ProbeError {
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 
-/// The age in milliseconds from which on sequences no longer protect a record, by the shortest expiration of any broker.
+/// The age in milliseconds from which on a record is old, by the shortest expiration of any broker.
 /// A flow without a producer id gets 0.
 pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 {
     if !flow.has_producer_id() {
@@ -46,7 +46,7 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         flow,
         expiration_ms,
         old_after_ms,
-        "records older than this age are copied in transactions, because the target may expire their producer id"
+        "records older than this age are sent one batch at a time, because the target may expire their producer id"
     );
     old_after_ms
 }

@@ -7,7 +7,7 @@ use tracing::warn;
 use super::map_chunks;
 use super::map_chunks::Stored;
 use super::{CopyTask, Event, TICK};
-use crate::state_topic::StateError;
+use crate::state_topic::{Isolation, StateError};
 
 impl CopyTask {
     pub(super) fn publish_when_due(&mut self) {
@@ -35,9 +35,14 @@ impl CopyTask {
         if publication.is_empty() && forgotten.is_empty() {
             return self.end_write(true);
         }
+        let owner_check = publication.is_awaited.then(|| self.is_newest_owner());
         let (write, map_topic) = (self.write(publication), self.context.map_topic.clone());
         self.events.push(Box::pin(async move {
             let (stored, written) = write.await;
+            let written = match (written, owner_check) {
+                (Ok(()), Some(is_newest_owner)) => is_newest_owner.await,
+                (written, _) => written.map(|()| true),
+            };
             if !forgotten.is_empty()
                 && let Err(error) = map_topic.forget(&forgotten).await
             {
@@ -47,12 +52,23 @@ impl CopyTask {
         }));
     }
 
+    /// Reads the state topic to its end when it is awaited.
+    fn is_newest_owner(&self) -> impl Future<Output = Result<bool, StateError>> + use<> {
+        let (state, owners) = (self.context.state.clone(), self.owners.clone());
+        let (shard, generation) = (self.context.shard.to_string(), self.context.generation);
+        async move {
+            let mut owners = owners.lock().await;
+            state.catch_up(&mut owners, Isolation::OutsideTransactions).await?;
+            Ok(owners.state.owner(&shard).is_none_or(|owner| owner.generation <= generation))
+        }
+    }
+
     /// Stores the waiting chunks of offset maps, and then the publication.
     fn write(
         &mut self,
         publication: Publication,
     ) -> impl Future<Output = (Stored, Result<(), StateError>)> + use<> {
-        let Publication { ledger: mut records, positions, removals } = publication;
+        let Publication { ledger: mut records, positions, removals, .. } = publication;
         for PositionToStore { index, position, .. } in &positions {
             if let Some(copied) = self.copied[*index].as_mut() {
                 copied.rewriter.left_out().forget_below(position.source_offset);
@@ -67,12 +83,12 @@ impl CopyTask {
         }
     }
 
-    pub(super) fn on_positions_written(&mut self, stored: Stored, result: Result<(), StateError>) {
+    pub(super) fn on_positions_written(&mut self, stored: Stored, result: Result<bool, StateError>) {
         self.on_chunks_stored(stored);
         if let Err(error) = &result {
             warn!(flow = %self.context.flow.id(), %error, "failed to store the replication positions at the target; a restart would have to reread more of the source");
         }
-        self.end_write(result.is_ok());
+        self.end_write(result.unwrap_or(false));
     }
 
     fn end_write(&mut self, is_written: bool) {
@@ -99,7 +115,7 @@ impl CopyTask {
     }
 
     /// The records for positions. Their chunks join those that wait to be stored.
-    pub(super) fn position_records(&mut self, positions: Vec<PositionToStore>) -> Vec<(Key, Value)> {
+    fn position_records(&mut self, positions: Vec<PositionToStore>) -> Vec<(Key, Value)> {
         let mut records = Vec::with_capacity(positions.len());
         for PositionToStore { index, position, chunks } in positions {
             let Some(name) = self.copied[index].as_ref().map(|copied| &copied.assignment.name) else {

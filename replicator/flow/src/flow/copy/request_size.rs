@@ -1,6 +1,6 @@
 //! What a produce request needs besides its batches.
 
-/// The bytes of a request besides its partitions, at most: the header, the client id and the transactional id.
+/// The bytes of a request besides its partitions, at most: mostly the header and the client id.
 pub(super) const REQUEST_OVERHEAD: usize = 1_024;
 /// The bytes of a partition in a request besides its batch and the name of its topic, at most.
 pub(super) const PARTITION_OVERHEAD: usize = 32;

@@ -66,7 +66,7 @@ impl CopyTask {
         if may_probe && self.copied.iter().flatten().any(needs_probe) {
             self.same_offsets.is_probing = true;
             let (target, flow) = (self.context.target.clone(), &self.context.flow);
-            let topic = scratch_topic(&self.context.route.transactional_id(&self.context.shard));
+            let topic = scratch_topic(&self.context.route.name_of(&self.context.shard));
             let (factor, codec) = (flow.replication_factor, padding_codec(flow));
             self.events.push(Box::pin(async move {
                 let probed = probe(&target, &topic, factor, codec).await;

@@ -4,6 +4,8 @@
 mod reader;
 // The same for an operation, while the flow is paused.
 mod beyond_position;
+// Markers that retire producer ids.
+mod retirement;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,8 +24,6 @@ use reader::{EndError, EndReader, EndRequest};
 pub(super) const TAILS_AT_ONCE: usize = 2_000;
 /// A look that takes longer is given up.
 const TAIL_DEADLINE: Duration = Duration::from_secs(60);
-/// The pause before a partition looks again for the marker of its transaction.
-const MARKER_PAUSE: Duration = Duration::from_millis(10);
 
 /// Tails that could not be read, by the broker's answer.
 type Failures = BTreeMap<Option<i16>, Vec<EndError>>;
@@ -83,15 +83,12 @@ impl CopyTask {
         }
     }
 
-    /// A leader that was away may have lost records. The next write would not show that if it is part of a transaction, and a marker has
-    /// taken the offset of a lost copy. A partition that was writing has had an error, after which it reads the end anyway.
+    /// A leader that was away may have lost records. The next write would not show that if something else has taken the
+    /// offsets of the lost copies. A partition that was writing has had an error, after which it reads the end anyway.
     pub(super) fn read_end_unless_writing(&mut self, index: usize) {
         let now_ms = self.now_ms();
         self.with_partition(index, |CopiedPartition { replicator, .. }| {
-            if *replicator.state() == PartitionState::Running
-                && !replicator.has_in_flight()
-                && !replicator.is_in_transaction()
-            {
+            if *replicator.state() == PartitionState::Running && !replicator.has_in_flight() {
                 replicator.resume(now_ms);
             }
         });
@@ -101,7 +98,6 @@ impl CopyTask {
     pub(super) fn on_target_returned(&mut self, id: i32) {
         for index in 0..self.copied.len() {
             if self.copied[index].as_ref().is_some_and(|copied| copied.assignment.target.leader == id) {
-                self.doubt_markers(index);
                 self.read_end_unless_writing(index);
             }
         }
@@ -118,7 +114,6 @@ impl CopyTask {
                     }
                 }
                 self.report_failures(&failures);
-                self.wake_for_markers(&read.asked);
             }
             Err(error) => {
                 let now_ms = self.now_ms();
@@ -131,18 +126,6 @@ impl CopyTask {
                 }
                 self.report(detail);
             }
-        }
-    }
-
-    /// A commit marker follows within milliseconds, so the next look must not wait for the next tick.
-    fn wake_for_markers(&mut self, asked: &[EndRequest]) {
-        let mut replicators =
-            asked.iter().filter_map(|asked| Some(&self.copied[asked.index].as_ref()?.replicator));
-        if replicators.any(|replicator| replicator.needs_log_end_only() && replicator.is_recovering()) {
-            self.events.push(Box::pin(async {
-                tokio::time::sleep(MARKER_PAUSE).await;
-                Event::Timer
-            }));
         }
     }
 

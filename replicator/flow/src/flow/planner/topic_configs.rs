@@ -125,7 +125,7 @@ impl Settings {
         {
             warn!(
                 flow = %context.flow.id(), %reason,
-                "failed to read the configs of some topics. Strait copies these topics in transactions, and creates any missing remote \
+                "failed to read the configs of some topics. Strait copies these topics as if they were compacted, and creates any missing remote \
                  topic with the target's default configs. Other topics are copied as usual"
             );
         }

@@ -1,10 +1,8 @@
 //! What the tasks of a shard have in common.
 
-use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use strait_replicator_core::copy::FailedCommits;
 use tokio::sync::{Mutex, Notify, watch};
 
 use super::ShardContext;
@@ -36,7 +34,6 @@ pub(super) struct Shared {
     pub(super) copies: watch::Sender<GuardedCopies>,
     pub(super) losses: Losses,
     pub(super) schema_ids: Rc<KnownSchemaIds>,
-    pub(super) failed_commits: Rc<RefCell<FailedCommits>>,
 }
 
 impl Shared {

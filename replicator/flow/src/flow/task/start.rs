@@ -1,6 +1,5 @@
 //! The tasks of a part: what the flow left is read, then each gets what it needs.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -8,7 +7,7 @@ use std::sync::Arc;
 use futures_util::TryFutureExt;
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
-use strait_replicator_core::copy::{FailedCommits, FlowProducers, Position, Settings, TransactionalId};
+use strait_replicator_core::copy::{FlowProducers, Position, Settings};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -48,7 +47,6 @@ pub(super) async fn start(
     context: &ShardContext,
     Ready { ends: clusters, is_one_cluster }: Ready,
     ownership: &Ownership,
-    failed_commits: Rc<RefCell<FailedCommits>>,
 ) -> Result<Running, StartError> {
     let (shard, generation, state) = (context.shard.clone(), ownership.generation, ownership.state_topic());
     let flow = with_former_names(context.flow.clone(), &clusters).await?;
@@ -94,7 +92,6 @@ pub(super) async fn start(
         copies: watch::Sender::default(),
         losses,
         schema_ids: Rc::default(),
-        failed_commits,
     });
     let peers = PeerOffsets::new(&shard, &shared.clusters, state.clone(), chunk_topic.clone());
     let (translator, questions) = Translator::new(chunk_topic, peers);
@@ -105,9 +102,8 @@ pub(super) async fn start(
     let schemas = Box::pin(shared.schema_task().run());
     let beside = Box::pin(async { drop(futures_util::future::select(beside, schemas).await) });
     let (assignments, assigned) = mpsc::channel(1);
-    let copy_task = shared
-        .copy_task((&loaded.producers, loaded.unfenced), loaded.chunks, assigned, (translator, questions))
-        .await?;
+    let copy_task =
+        shared.copy_task(&loaded.producers, loaded.chunks, assigned, (translator, questions)).await?;
     let positions = (loaded.positions, loaded.has_lost_positions);
     let planner = shared.planner(positions, loaded.remote_topics, assignments);
     info!(flow = %shard, generation, "flow is started");
@@ -150,7 +146,7 @@ impl Shared {
 
     async fn copy_task(
         &self,
-        (producers, unfenced): (&FlowProducers, Vec<TransactionalId>),
+        producers: &FlowProducers,
         chunks: StoredChunks,
         assignments: mpsc::Receiver<Vec<Assignment>>,
         (translator, questions): (Translator, mpsc::Receiver<Question>),
@@ -176,8 +172,6 @@ impl Shared {
             state: self.state.clone(),
             generation: self.generation,
             follows_clean_stop: self.follows_clean_stop,
-            unfenced,
-            failed_commits: self.failed_commits.clone(),
             translator,
             lease: self.lease.clone(),
             bounds,

@@ -9,7 +9,6 @@ use strait_client::{IsolationLevel, Metadata};
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::returned_range::{AnonymousCopies, AnonymousRange, CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Direction::ToTarget;
 use strait_replicator_flow::partition_reader::{Leader, PartitionReader, first_in};
 use tokio::time::{Instant, timeout};
@@ -62,9 +61,7 @@ impl<'a> Ranges<'a> {
             let lost_from =
                 repair.as_ref().and_then(|repair| repair.damage(&place)).map(|damage| damage.lost_from);
             let position = lost_from.or(position.map(|position| position.source_offset)).unwrap_or(0);
-            // Such a flow ends each copy with a marker, of which its positions say nothing.
-            let marker = i64::from(opposite.flow.delivery == Delivery::Transactions);
-            let end = (copied.copy_end() + marker).min(*log_ends.get(&place)?);
+            let end = copied.target_offset.min(*log_ends.get(&place)?);
             let end = CopyEnd::new(end, copied.total_sequence().filter(|_| end >= copied.target_offset));
             let known = stored
                 .get(&place.0)
@@ -257,7 +254,7 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
             // The end of the stored map translates too, although records of others may follow it.
             let is_copied = original < copied.source_offset
                 && map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
-            (facts.first, facts.end) = (first.filter(|_| is_copied), copied.copy_end());
+            (facts.first, facts.end) = (first.filter(|_| is_copied), copied.target_offset);
         } else if !to_copy.contains_key(&remote) {
             return Ok(None);
         }

@@ -4,8 +4,7 @@ use strait_client::Cluster;
 use strait_failover::readiness::facts::{Known, ReverseFlow};
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::group::GroupState;
-use strait_replicator_flow::configuration::{Delivery, Flow};
-use strait_replicator_flow::flow::offers_transactions;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::FlowStatus;
 
 use super::clusters::Clusters;
@@ -65,7 +64,6 @@ pub(super) async fn look(
                 is_derived: true,
                 way_back: WayBack::Unfit { reason: reason.clone() },
                 lacks: Ok(Vec::new()),
-                lacks_transactions: false,
             };
         }
     };
@@ -79,10 +77,8 @@ pub(super) async fn look(
         clusters.ask(&flow.target, |cluster| question.ask(cluster, &flow.target)),
         clusters.ask(&flow.source, |cluster| question.ask(cluster, &flow.source)),
     );
-    let lacks_transactions = flow.delivery != Delivery::AtLeastOnce
-        && at_target.as_ref().is_ok_and(|answer| !answer.offers_transactions);
-    let lacks = together([at_target, at_source].map(|answer| answer?.lacks));
-    ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks, lacks_transactions }
+    let lacks = together([at_target, at_source]);
+    ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks }
 }
 
 /// The names that the reverse flow would read.
@@ -116,13 +112,8 @@ struct Question<'a> {
     worker_group: String,
 }
 
-struct Answer {
-    lacks: Known<Vec<String>>,
-    offers_transactions: bool,
-}
-
 impl Question<'_> {
-    async fn ask(&self, cluster: Cluster, alias: &str) -> Known<Answer> {
+    async fn ask(&self, cluster: Cluster, alias: &str) -> Known<Vec<String>> {
         let connection = probes::any_connection(&cluster).await?;
         let own_topics = [(alias.to_owned(), probes::own_topics(&connection).await)].into();
         let flows = std::slice::from_ref(self.forward);
@@ -136,11 +127,7 @@ impl Question<'_> {
                 && need.resource_type != ResourceType::Cluster
                 && !upkeep.contains(&need.operation)
         });
-        let lacks = lacking(&connection, &needs).await;
-        Ok(Answer {
-            lacks: lacks.map(|lacks| lacks.iter().map(|lack| format!("{lack} at {alias}")).collect()),
-            offers_transactions: offers_transactions(&connection),
-        })
+        Ok(lacking(&connection, &needs).await?.iter().map(|lack| format!("{lack} at {alias}")).collect())
     }
 }
 

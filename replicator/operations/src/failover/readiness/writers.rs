@@ -111,8 +111,10 @@ impl Writers {
             }
             let known = self.found.entry(place.clone()).or_default();
             known.retain(|producer_id, _| *producer_id < 0);
-            let is_ours =
-                |producer_id| self.own.contains(&producer_id) || Identity::is_of_markers(producer_id);
+            let is_ours = |producer_id| {
+                self.own.contains(&Identity::published_id(producer_id))
+                    || Identity::is_of_markers(producer_id)
+            };
             for producer in producers.iter().filter(|producer| {
                 !(is_ours(producer.producer_id) || producer.ends_with_marker && self.is_watched)
             }) {

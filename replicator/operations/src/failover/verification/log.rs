@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::{Cluster, ListOffsetsAt};
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules, without_append_time};
 use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader, ReadAhead};
 use strait_wire::batch::{
@@ -160,7 +161,7 @@ impl Log {
             })?;
         }
         let mut records = open(&batch, OPEN_LIMIT).map_err(|source| self.wrong(offset, source))?;
-        let has_returned = self.left_out.contains(&batch.header().producer_id)
+        let has_returned = self.left_out.contains(&Identity::published_id(batch.header().producer_id))
             && self
                 .refilled_at
                 .as_ref()
@@ -262,7 +263,7 @@ impl Reading<'_> {
                         let (topic, partition) = (topic.clone(), partition);
                         LogError::Unreadable { topic, partition, offset, source }
                     };
-                    let is_of_other = self.log.left_out.contains(&header.producer_id)
+                    let is_of_other = self.log.left_out.contains(&Identity::published_id(header.producer_id))
                         && !self.log.complete_at.contains(&header.last_offset());
                     let is_left_out = aborted.covers(&batch).map_err(unreadable)?
                         || header.attributes.is_control()

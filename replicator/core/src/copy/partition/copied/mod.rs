@@ -9,12 +9,12 @@ mod truncated_target;
 
 use self::newest_copy::NewestCopy;
 use super::rules::Delivery;
-use super::stretch::Stretch;
+use crate::copy::identity::Identity;
 use crate::copy::position::{Position, Sequences, TargetEnd, Truncation};
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
 use crate::rewrite::{Prepared, SourceRun};
 
-/// The part of a partition that the target has acknowledged or committed, or was found to hold after a failure.
+/// The part of a partition that the target has acknowledged, or was found to hold after a failure.
 #[derive(Debug)]
 pub(super) struct Copied {
     pub(super) position: Position,
@@ -35,6 +35,9 @@ pub(super) struct Copied {
     /// Source and target offset of the newest record that is known to be at the target.
     last_record: Option<(i64, i64)>,
     newest_copy: NewestCopy,
+    /// The source offset behind the newest record at the target, or that of a position that was stored since. A stored position may be
+    /// as early as this, so the layout must hold from here on.
+    records_end: i64,
     /// Records that the target may hold twice.
     repeated: u64,
 }
@@ -51,6 +54,7 @@ impl Copied {
             is_shifted: position.target_offset > position.source_offset,
             last_record: None,
             newest_copy: NewestCopy::Unknown,
+            records_end: position.source_offset,
             repeated: 0,
             position,
         }
@@ -111,9 +115,8 @@ impl Copied {
     }
 
     /// Call this after each change of the source offset.
-    pub(super) fn on_moved(&mut self, stretch: Stretch) {
+    pub(super) fn on_moved(&mut self) {
         self.is_changed = true;
-        self.position.continues_by_sequence &= stretch.continues_at(self.position.source_offset);
         if std::mem::take(&mut self.is_map_broken) {
             self.restart_map();
         }
@@ -121,9 +124,9 @@ impl Copied {
     }
 
     /// Moves the position over a range without data.
-    pub(super) fn pass(&mut self, item: &Prepared, stretch: Stretch) {
+    pub(super) fn pass(&mut self, item: &Prepared) {
         (self.position.source_offset, self.position.leader_epoch) = (item.source_next, item.leader_epoch);
-        self.on_moved(stretch);
+        self.on_moved();
     }
 
     /// Moves the position back or forward to an offset whose leader epoch is unknown.
@@ -136,7 +139,8 @@ impl Copied {
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
             self.restart_map();
         }
-        self.on_moved(Stretch::None);
+        (self.position.layout, self.records_end) = (None, source_offset);
+        self.on_moved();
     }
 
     /// Records are at these offsets of the target.
@@ -148,11 +152,28 @@ impl Copied {
         }
     }
 
-    /// A transaction has committed this position, with a fork of the map that ends with `last_run`.
-    pub(super) fn commit(&mut self, position: Position, fork: OffsetMap, last_run: Option<Run>) {
-        self.map.join(fork);
-        self.last_record = last_run.map(last_record_of).or(self.last_record);
-        (self.position, self.newest_copy) = (position, NewestCopy::Unknown);
+    /// The target holds these records, which are its newest.
+    pub(super) fn on_written(&mut self, runs: &[SourceRun]) {
+        self.records_end = runs.last().map_or(self.records_end, SourceRun::source_end);
+        if let Some(layout) = &mut self.position.layout {
+            layout.forget_below(self.records_end);
+        }
+    }
+
+    pub(super) fn records_end(&self) -> i64 {
+        self.records_end
+    }
+
+    pub(super) fn set_has_late_requests(&mut self, has: bool) {
+        if std::mem::replace(&mut self.position.has_late_requests, has) != has {
+            self.store_again();
+        }
+    }
+
+    /// The next serial number of producer ids that the target does not remember.
+    pub(super) fn free_serial(&self, tail: &TargetEnd) -> Option<u16> {
+        Identity::serials_after(self.position.producer_serial)
+            .find(|serial| !tail.used_serials.contains(serial))
     }
 
     pub(super) fn note_lost_source(&mut self) {
@@ -184,13 +205,9 @@ impl Copied {
         self.is_changed = true;
     }
 
-    /// Moves the target offset behind the marker of the last commit, once the target's end shows it. An empty target outlives nothing.
+    /// An empty target outlives nothing.
     pub(super) fn on_log_end(&mut self, log_end: i64) {
         self.position.outlives_source &= log_end > 0;
-        if self.position.marker_follows && log_end > self.position.target_offset {
-            self.position.target_offset += 1;
-            self.position.marker_follows = false;
-        }
     }
 
     /// Deals with what the target holds beyond the position if sequences cannot count it: it is reported as repeated, and a position
@@ -251,7 +268,7 @@ pub(super) fn placed(runs: &[SourceRun], target_base: i64) -> impl Iterator<Item
 }
 
 /// What does not follow what is known restarts the map: after records were lost on either side.
-pub(super) fn extend_map(map: &mut OffsetMap, run: Run) {
+fn extend_map(map: &mut OffsetMap, run: Run) {
     if map.push(run.source_base, run.target_base, run.count).is_err() {
         *map = OffsetMap::new(run.source_base, run.target_base);
         let pushed = map.push(run.source_base, run.target_base, run.count);

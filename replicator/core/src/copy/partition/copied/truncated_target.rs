@@ -96,7 +96,6 @@ impl Copied {
             }
         };
         self.position.target_offset = (tail.log_end - written).max(0);
-        (self.position.marker_follows, self.position.continues_by_sequence) = (false, false);
         if self.position.alignment.is_some() && self.position.target_offset < self.position.source_offset {
             // They are early, so they are written again behind the padding.
             self.add_repeated(written);
@@ -153,8 +152,7 @@ impl Copied {
     }
 }
 
-/// Whether the searched part of the log has somebody else's batch, begins with a transaction of the flow that is not committed,
-/// or was too long to tell.
+/// Whether the searched part of the log has somebody else's batch, or was too long to tell.
 fn has_other_writers(tail: &TargetEnd) -> bool {
     tail.batches.is_some() && tail.extent.is_some_and(|extent| extent.own_markers.is_none())
 }

@@ -4,8 +4,8 @@
 //!
 //! - It reads the target's end when `poll_end_question` asks for it (`target_end`). Nothing else happens before that.
 //! - It fetches at `fetch_offset`, and reports what the source has lost (`source`).
-//! - It sends what `wants` names, and reports each outcome in the order of sending (`sending`, `transaction`).
-//! - It stores what `take_changed_position` returns.
+//! - It sends what `wants` names, and reports each outcome in the order of sending (`sending`).
+//! - It stores what `take_changed_position` returns, and does so at once if `take_unstored_layout` asks for it.
 
 // Calls about batches and rounds.
 mod sending;
@@ -13,8 +13,6 @@ mod sending;
 mod source;
 // Calls about the end of the remote partition.
 mod target_end;
-// Calls about the shard's transaction.
-mod transaction;
 
 use super::appending::Appending;
 use super::attempts::Attempts;
@@ -34,7 +32,7 @@ use crate::offset_map::{ChunkPlace, OffsetMap, SealedChunk, StoredChunk};
 pub use target_end::EndEffect;
 
 /// Copies one partition: it takes in fetched batches, decides how and when each is written, and moves the position when
-/// the target has acknowledged or committed it. A driver performs the I/O and passes in time, as milliseconds of a
+/// the target has acknowledged it. A driver performs the I/O and passes in time, as milliseconds of a
 /// clock that only goes forward.
 ///
 /// After any failure the machine drops its queue, asks for the end of the remote partition, and fetches again from the
@@ -60,11 +58,11 @@ impl PartitionReplicator {
         assert!(settings.window > 0, "at least one batch can be in flight");
         if settings.delivery == Delivery::AtLeastOnce {
             // A later run with sequences adopts those of the target.
-            position.sequences = Sequences::default();
+            (position.sequences, position.layout) = (Sequences::default(), None);
         }
         Self {
             rules: Rules::new(settings, &position),
-            writer: Writer::Appending(Appending::new(&position)),
+            writer: Writer::Appending(Appending::new(settings.delivery)),
             history: SourceHistory {
                 truncation: position.noticed_loss.at_source,
                 ..SourceHistory::default()
@@ -85,7 +83,7 @@ impl PartitionReplicator {
         self.rules.old_before_ms = old_before_ms;
     }
 
-    /// Until this is called, the machine uses no transactions of its own accord and combines no batches.
+    /// Until this is called, the machine takes the source for one without compaction, and combines no batches.
     pub fn set_rules(&mut self, rules: WriteRules) {
         self.rules.write = rules;
     }
@@ -124,9 +122,10 @@ impl PartitionReplicator {
         self.rules.filter_hash = filter_hash;
     }
 
-    /// Tells a new machine that no earlier request can still reach the remote partition. It must follow [`Self::keep_offsets`].
-    pub fn rule_out_late_requests(&mut self) {
-        self.writer.rule_out_late_requests();
+    /// Tells a new machine that it need not wait for earlier requests. `were_any` means that some got no response, however long ago.
+    /// It must follow [`Self::keep_offsets`].
+    pub fn end_wait_for_late_requests(&mut self, were_any: bool) {
+        self.writer.end_wait_for_late_requests(were_any || self.position().has_late_requests);
     }
 
     /// Makes the partition keep the source's offsets. The first call must come before the target's end is read.
@@ -155,7 +154,7 @@ impl PartitionReplicator {
         self.phase.window().map_or(0, |window| window.queue.bytes())
     }
 
-    /// Nothing queued, in flight or uncommitted.
+    /// Nothing is queued or in flight.
     pub fn is_idle(&self) -> bool {
         self.phase.window().map_or(!self.has_in_flight(), Window::is_idle)
     }
@@ -198,8 +197,29 @@ impl PartitionReplicator {
         self.history.is_jump_unstored
     }
 
-    pub(crate) fn set_awaits_stored_position(&mut self, awaits: bool) {
-        self.history.is_jump_unstored = awaits;
+    pub(crate) fn await_stored_position(&mut self) {
+        self.history.is_jump_unstored = true;
+    }
+
+    /// Whether queued batches wait for a new layout. It is asked once, and the caller passes the partition to
+    /// [`PositionPublisher::store_layout`](crate::copy::PositionPublisher::store_layout).
+    pub fn take_unstored_layout(&mut self) -> bool {
+        let is_unstored = self.writer.appending_mut().is_some_and(Appending::take_unstored_layout);
+        if is_unstored {
+            self.store_again();
+        }
+        is_unstored
+    }
+
+    /// The state topic has the position that the partition has waited for.
+    pub(crate) fn on_position_stored(&mut self) {
+        self.event(|this| {
+            this.history.is_jump_unstored = false;
+            let appending = this.writer.appending_mut()?;
+            appending.on_position_stored();
+            let cleared = appending.clear_queued(this.phase.window_mut()?, &mut this.copied, &this.rules);
+            this.unless_interrupted(cleared)
+        });
     }
 
     fn must_store(&self) -> bool {
@@ -367,7 +387,6 @@ impl PartitionReplicator {
     /// Recovers after a pause that grows with each failure, unless the partition has stopped.
     fn back_off(&mut self, now_ms: u64) {
         if !matches!(self.phase, Phase::Stopped(_)) {
-            self.leave_transaction();
             let backoff_ms = self.attempts.on_failure();
             self.recover_at(now_ms + backoff_ms);
         }
@@ -382,18 +401,10 @@ impl PartitionReplicator {
 
     /// Discards the phase, and with it everything that was fetched and is not in flight.
     fn begin_generation(&mut self, next: impl FnOnce(InFlight) -> Phase, state: PartitionState) {
-        self.leave_transaction();
         self.phase.change(next);
         self.state = state;
         self.generation += 1;
         self.rules.cuts.retain(|cut| *cut > self.copied.position.source_offset);
-    }
-
-    /// The partition is about to forget what it holds.
-    fn leave_transaction(&mut self) {
-        if self.is_in_transaction() {
-            self.attempts.spoiled.add_open_one();
-        }
     }
 
     /// Shows why attempts fail: at once if `is_lasting`, and otherwise when several have failed.

@@ -20,11 +20,15 @@ impl PartitionReplicator {
     pub fn wants(&self) -> Wants {
         let is_held_back = self.keeps_offsets() && self.awaits_stored_position();
         let window = self.phase.window().filter(|_| !is_held_back);
-        match window.map_or(Wants::Nothing, |window| self.writer.wants(window, self.position(), &self.rules))
-        {
-            Wants::Transaction if self.has_spoiled_transaction() => Wants::Nothing,
-            wants => wants,
-        }
+        window.map_or(Wants::Nothing, |window| self.writer.wants(window, self.position(), &self.rules))
+    }
+
+    /// Whether the next batch is old, so that no other can be in flight with it.
+    pub fn is_next_batch_old(&self) -> bool {
+        self.phase
+            .window()
+            .and_then(|window| window.queue.next_data())
+            .is_some_and(|next| self.rules.is_old(next))
     }
 
     /// The size of the next batch before it is combined with others, or 0 if none is queued.
@@ -35,42 +39,27 @@ impl PartitionReplicator {
     /// Whether records wait for their turn to be sent, in the queue or below `source_end` at the source.
     pub fn has_unsent_records(&self, source_end: i64) -> bool {
         let is_behind = self.next_offset().is_some_and(|next| next < source_end);
-        !self.holds_last_record() && (self.queued_bytes() > 0 || is_behind)
+        self.queued_bytes() > 0 || is_behind
     }
 
     /// Whether the partition sends nothing because an earlier request may still reach the target.
     pub fn waits_for_late_requests(&self) -> bool {
-        match &self.phase {
-            Phase::Recovering(recovery) => recovery.waits_for_late_requests(),
-            Phase::Running(window) => self
-                .writer
-                .appending()
-                .is_some_and(|appending| appending.delays_last_record(window, &self.rules)),
-            Phase::Stopped(_) => false,
-        }
+        matches!(&self.phase, Phase::Recovering(recovery) if recovery.waits_for_late_requests())
     }
 
     pub fn has_in_flight(&self) -> bool {
         !self.phase.in_flight().is_empty()
     }
 
-    /// The next batch, stamped; in flight from now on. `in_transaction`: this partition is part of an open one.
-    pub fn take_outgoing(&mut self, identities: &Identities, in_transaction: bool) -> Option<Outgoing> {
-        self.take_outgoing_within(identities, in_transaction, RequestRoom::UNLIMITED)
+    /// The next batch, stamped; in flight from now on.
+    pub fn take_outgoing(&mut self, identities: &Identities) -> Option<Outgoing> {
+        self.take_outgoing_within(identities, RequestRoom::UNLIMITED)
     }
 
-    /// The same for a request with limited room. It may return `None` although the partition wanted a transaction,
-    /// because its last record stays out of it.
-    pub fn take_outgoing_within(
-        &mut self,
-        identities: &Identities,
-        in_transaction: bool,
-        room: RequestRoom,
-    ) -> Option<Outgoing> {
-        match self.wants() {
-            Wants::Produce => {}
-            Wants::Transaction if in_transaction => {}
-            Wants::Transaction | Wants::Round | Wants::Nothing => return None,
+    /// The same for a request with limited room.
+    pub fn take_outgoing_within(&mut self, identities: &Identities, room: RequestRoom) -> Option<Outgoing> {
+        if self.wants() != Wants::Produce {
+            return None;
         }
         self.event(|this| {
             let sent =
@@ -79,7 +68,7 @@ impl PartitionReplicator {
         })
     }
 
-    /// The answer to the oldest batch in flight. Progress in a transaction is reported by its commit.
+    /// The answer to the oldest batch in flight.
     pub fn on_outcome(&mut self, outcome: BatchOutcome, now_ms: u64) -> Progress {
         self.event(|this| this.take_outcome(outcome, now_ms))
     }
@@ -87,30 +76,24 @@ impl PartitionReplicator {
     fn take_outcome(&mut self, outcome: BatchOutcome, now_ms: u64) -> Progress {
         let sent = self.phase.in_flight_mut().pop_oldest().expect("an outcome belongs to a batch in flight");
         if outcome == BatchOutcome::Ambiguous {
-            self.writer.on_unanswered(&sent, &self.rules);
+            self.writer.on_unanswered(&self.rules);
         }
         // In another phase, the target's end will show whether it was written.
-        let Some(window) = self.phase.window() else { return Progress::default() };
-        let earlier = window.uncommitted.as_ref();
+        if self.phase.window().is_none() {
+            return Progress::default();
+        }
         match outcome {
-            BatchOutcome::Refused { code } if sent.transactional => {
-                self.on_refused_in_transaction(sent, code, now_ms)
-            }
             BatchOutcome::Refused { code } if is_about_content(code) => {
                 self.on_content_refused(&sent, code, now_ms)
             }
             BatchOutcome::Refused { code } => self.retry_after_refusal(code, now_ms),
-            // The target's end will show which records it has lost, and a transaction that they were in is aborted.
-            BatchOutcome::Acked { base_offset }
-                if sent.transactional && sent.item.is_none()
-                    || self.copied.notice_loss(&sent, base_offset)
-                    || earlier.is_some_and(|earlier| earlier.has_records_from(base_offset)) =>
-            {
-                self.start_over(&sent, now_ms)
+            // The target's end will show which records it has lost.
+            BatchOutcome::Acked { base_offset } if self.copied.notice_loss(&sent, base_offset) => {
+                self.back_off(now_ms)
             }
             BatchOutcome::Acked { base_offset } => return self.on_acked(&sent, base_offset),
             BatchOutcome::Ambiguous => {
-                self.start_over(&sent, now_ms);
+                self.back_off(now_ms);
                 let detail = "the target does not confirm the writes to the remote partition".to_owned();
                 self.show_trouble(PartitionState::Unreachable { detail }, false);
             }
@@ -122,23 +105,16 @@ impl PartitionReplicator {
         let Some(window) = self.phase.window_mut() else { return Progress::default() };
         self.attempts.forget_failures();
         let progress = window.on_acked(sent, base_offset, &mut self.copied);
-        if !sent.transactional && self.rules.settings.delivery == Delivery::Once {
+        if self.rules.settings.delivery == Delivery::Once {
             self.copied.note_newest_copy(sent.origin);
         }
-        let continued = self.writer.on_acked(window, &mut self.copied);
+        let continued = self.writer.on_acked(window, &mut self.copied, &self.rules);
         self.unless_interrupted(continued);
         progress
     }
 
-    /// Only the target's end can tell what became of `sent`.
-    fn start_over(&mut self, sent: &Sent, now_ms: u64) {
-        if sent.transactional {
-            self.attempts.spoiled.add_open_one();
-        }
-        self.back_off(now_ms);
-    }
-
-    pub(super) fn retry_after_refusal(&mut self, code: ErrorCode, now_ms: u64) {
+    fn retry_after_refusal(&mut self, code: ErrorCode, now_ms: u64) {
+        self.attempts.is_retired |= code == ErrorCode::INVALID_PRODUCER_EPOCH;
         let shown = state_after_refusal(code);
         self.retry_showing(shown.clone(), now_ms);
         self.show_trouble(PartitionState::after_refusal(code), shown.is_some());
@@ -150,7 +126,7 @@ impl PartitionReplicator {
     }
 
     /// A refused batch is cut in half until the record that the target refuses has a batch of its own.
-    pub(super) fn on_content_refused(&mut self, sent: &Sent, code: ErrorCode, now_ms: u64) {
+    fn on_content_refused(&mut self, sent: &Sent, code: ErrorCode, now_ms: u64) {
         if sent.records > 1 {
             self.rules.cuts.insert(sent.middle);
             self.attempts.on_failure();

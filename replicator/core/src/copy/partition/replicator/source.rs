@@ -7,7 +7,6 @@ use crate::copy::partition::comparison::{AtTarget, EpochCheck, Finding};
 use crate::copy::partition::intake::take_in;
 use crate::copy::partition::rules::Delivery;
 use crate::copy::partition::source_history::MissingEpoch;
-use crate::copy::partition::stretch::Stretch;
 use crate::copy::position::{Truncation, TruncationKind};
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Poison, Prepared};
@@ -139,7 +138,6 @@ impl PartitionReplicator {
     fn jump_to(&mut self, source_offset: i64) {
         self.copied.jump_to(source_offset);
         if let Some(window) = self.phase.window_mut() {
-            window.stretch = Stretch::None;
             window.fetch_from(&self.copied.position);
         }
         self.pad_if_behind();
@@ -216,10 +214,10 @@ impl PartitionReplicator {
         self.history.due_truncation(self.phase.window()?)
     }
 
-    /// Whether the partition may continue with the source's new records. Otherwise it now waits until no request with lost ones can arrive.
+    /// Whether the partition may continue with the source's new records. Otherwise it first rules out requests with lost ones.
     pub(crate) fn may_leave_truncation(&mut self) -> bool {
         self.event(|this| {
-            let prepared = this.counter().map_or(Ok(()), |(counter, _)| counter.prepare_jump());
+            let prepared = this.counter().map_or(Ok(()), |(mut counter, _)| counter.prepare_jump());
             this.unless_interrupted(prepared).is_some()
         })
     }

@@ -1,9 +1,10 @@
-//! The calls by which a driver reads the end of the remote partition: after a start or a failure, and to see a transaction's marker.
+//! The calls by which a driver reads the end of the remote partition: after a start or a failure, and to retire its producer ids.
 
 use super::PartitionReplicator;
 use crate::copy::EmptiedTarget;
 use crate::copy::end_search::EndQuestion;
 use crate::copy::partition::end_verdict::EndVerdict;
+use crate::copy::partition::late_requests::LateRequests;
 use crate::copy::partition::outcome::Interruption;
 use crate::copy::partition::phase::{Phase, Recovery};
 use crate::copy::partition::rules::Delivery;
@@ -12,11 +13,15 @@ use crate::copy::partition::window::Window;
 use crate::copy::position::TargetEnd;
 use crate::copy::state::{PartitionState, Side};
 
+/// Markers that are written again after this time have a higher [`marker_epoch`](crate::copy::marker_epoch), so the target refuses the
+/// earlier ones if they still arrive. These would otherwise follow the last record.
+const MARKER_PAUSE_MS: u64 = 1_000;
+
 /// What the caller of [`PartitionReplicator::on_end_found`] must do. If the partition has stopped, it also calls
 /// [`LossRules::on_target_end`](crate::copy::LossRules::on_target_end).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EndEffect {
-    /// The partition took the target's sequences over, so a restart could not count from the stored position. The caller passes it to
+    /// The partition took the target's sequences over or has other producer ids, so a restart could not count from the stored position. The caller passes it to
     /// [`PositionPublisher::store_position`](crate::copy::PositionPublisher::store_position).
     pub must_store_position: bool,
     /// The caller warns that up to so many records are written twice.
@@ -32,12 +37,14 @@ impl PartitionReplicator {
         if !self.poll_target_end(now_ms) {
             return None;
         }
-        let needs_sequences = self.copied.has_left_position()
-            || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none();
+        let needs_sequences =
+            self.copied.has_left_position() || !self.attempts.is_new_at_target && self.padding().is_none();
         // The leader's sequences include batches that are not replicated yet, and only its log end shows whether there are any.
         let counts_sequences = needs_sequences && self.rules.settings.delivery == Delivery::Once;
         Some(EndQuestion {
             generation: self.generation,
+            producer_serial: self.position().producer_serial,
+            retires: self.writer.appending_mut().is_some_and(|appending| appending.late.take_wants_markers()),
             from: last_kept.unwrap_or(self.position().target_offset),
             needs_sequences,
             needs_extent: counts_sequences || self.keeps_offsets() || last_kept.is_some(),
@@ -51,8 +58,9 @@ impl PartitionReplicator {
         if question.generation != self.generation {
             return None;
         }
+        let has_new_serial = self.follow_retirement(question, end);
         if self.looks_again(end, now_ms) {
-            return Some(EndEffect { must_store_position: false, repeated: 0 });
+            return Some(EndEffect { must_store_position: has_new_serial, repeated: 0 });
         }
         let (adopted, repeated_before) = (self.adopts_sequences(), self.repeated());
         self.on_target_end(end, now_ms);
@@ -64,8 +72,21 @@ impl PartitionReplicator {
             }
         }
         self.attempts.is_new_at_target = false;
-        let must_store_position = self.event(Self::follow_filter) || adopted && !self.adopts_sequences();
+        let must_store_position =
+            self.event(Self::follow_filter) || adopted && !self.adopts_sequences() || has_new_serial;
         Some(EndEffect { must_store_position, repeated: self.repeated() - repeated_before })
+    }
+
+    /// Continues under other producer ids if the present ones are retired, and returns whether it does.
+    fn follow_retirement(&mut self, question: EndQuestion, end: &TargetEnd) -> bool {
+        let is_retired = std::mem::take(&mut self.attempts.is_retired) || end.has_retired;
+        match self.writer.appending_mut().filter(|_| question.retires) {
+            Some(appending) if end.has_retired => appending.late = LateRequests::default(),
+            Some(appending) => appending.late.give_up_markers(),
+            None => {}
+        }
+        let serial = self.copied.free_serial(end).filter(|_| is_retired);
+        serial.map(|serial| self.copied.position.producer_serial = serial).is_some()
     }
 
     /// Asks for the end again at once, if a recovery must first find out whether the target still has the newest copy.
@@ -83,8 +104,12 @@ impl PartitionReplicator {
 
     /// A search has failed. The partition shows `state`, and asks again after a backoff.
     pub fn on_end_not_found(&mut self, question: EndQuestion, state: PartitionState, now_ms: u64) {
+        if let Some(appending) = self.writer.appending_mut().filter(|_| question.retires) {
+            appending.late.on_markers_failed();
+        }
         if question.generation == self.generation {
-            self.on_target_end_failed(now_ms, state);
+            let pause_ms = if question.retires { MARKER_PAUSE_MS } else { 0 };
+            self.on_target_end_failed(now_ms + pause_ms, state);
         }
     }
 
@@ -92,10 +117,7 @@ impl PartitionReplicator {
     pub fn poll_target_end(&mut self, now_ms: u64) -> bool {
         let is_due = match &mut self.phase {
             Phase::Recovering(recovery) => recovery.poll(now_ms),
-            Phase::Running(window) => self.writer.appending().is_some_and(|appending| {
-                appending.poll_look(window, &self.copied.position, &self.rules, now_ms)
-            }),
-            Phase::Stopped(_) => false,
+            Phase::Running(_) | Phase::Stopped(_) => false,
         };
         if is_due {
             self.event(|this| this.writer.on_reading_end(now_ms));
@@ -105,19 +127,7 @@ impl PartitionReplicator {
 
     /// Whether the machine waits for its target's end, now or after a backoff.
     pub fn is_recovering(&self) -> bool {
-        match &self.phase {
-            Phase::Recovering(_) => true,
-            Phase::Running(window) => self
-                .writer
-                .appending()
-                .is_some_and(|appending| appending.needs_look(window, self.position(), &self.rules)),
-            Phase::Stopped(_) => false,
-        }
-    }
-
-    /// Whether the partition asks for the target's end only to learn its offset, and not to find records of ours.
-    pub fn needs_log_end_only(&self) -> bool {
-        self.phase.window().is_some()
+        matches!(self.phase, Phase::Recovering(_))
     }
 
     /// Whether the next look at the target's end shall find our batches beyond the position, as far as is reasonable.
@@ -128,12 +138,6 @@ impl PartitionReplicator {
     pub fn on_target_end(&mut self, tail: &TargetEnd, now_ms: u64) {
         self.event(|this| {
             this.copied.on_log_end(tail.log_end);
-            if let Some(appending) = this.writer.appending_mut() {
-                appending.on_log_end(tail.log_end);
-            }
-            if let Some(window) = this.phase.window_mut() {
-                return window.looks.on_looked(&mut this.copied.position, now_ms);
-            }
             let is_new = this.attempts.is_new_at_target;
             let verdict = match this.copied.judge_after_short_end(tail) {
                 Some(verdict) => verdict,

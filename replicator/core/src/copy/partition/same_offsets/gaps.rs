@@ -126,7 +126,7 @@ impl SameOffsets {
         } else if first < end && copied.map.push(first, first, end - first).is_err() {
             copied.restart_map();
         }
-        copied.on_moved(window.stretch);
+        copied.on_moved();
         if front.is_gap() && front.source_next == end {
             window.queue.pop_skipped();
             self.pass_filled(window, copied);

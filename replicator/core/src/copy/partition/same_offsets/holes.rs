@@ -27,7 +27,7 @@ impl SameOffsets {
         identities: &Identities,
         room: RequestRoom,
     ) -> Result<Option<Outgoing>, BatchError> {
-        let Some(item) = window.queue.pop_combined(room, rules).map(without_trailing_hole) else {
+        let Some(item) = window.queue.pop_combined(room, i64::MAX, rules).map(without_trailing_hole) else {
             return Ok(None);
         };
         let first_record = item.source_base;

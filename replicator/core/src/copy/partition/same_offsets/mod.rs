@@ -123,10 +123,6 @@ impl SameOffsets {
         position: &Position,
     ) {
         assert!(!self.rounds.is_in_flight() || in_flight.len() == 1, "a round is in flight alone");
-        assert!(
-            !in_flight.has_transactional(),
-            "no marker of the flow's transaction takes a record's offset"
-        );
         let Some(window) = window else { return };
         if self.padding(position).is_some() {
             assert!(window.queue.items().is_empty(), "nothing is queued before the padding is complete");

@@ -104,7 +104,7 @@ impl SameOffsets {
             late: unchecked.into_iter().collect(),
             ..Alignment::default()
         });
-        (position.marker_follows, position.continues_by_sequence) = (false, false);
+        position.layout = None;
         self.must_store = true;
         if is_empty {
             (position.target_offset, copied.adopts_sequences) = (self.remote.end, true);

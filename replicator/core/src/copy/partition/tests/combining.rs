@@ -18,7 +18,7 @@ fn waiting(fetches: &[i64]) -> PartitionReplicator {
 }
 
 fn sent_within(replicator: &mut PartitionReplicator, room: RequestRoom) -> Vec<i64> {
-    let sent = std::iter::from_fn(|| replicator.take_outgoing_within(&identities(), true, room));
+    let sent = std::iter::from_fn(|| replicator.take_outgoing_within(&identities(), room));
     sent.map(|sent| sent.records).collect()
 }
 
@@ -67,7 +67,7 @@ fn batches_are_not_combined_across_the_cut_that_isolates_a_refused_record() {
 fn no_batch_exceeds_the_room_in_the_request() {
     let mut replicator = waiting(&[[500].as_slice(), &[1; 40]].concat());
     let (room, mut records) = (RequestRoom { bytes: 1_000, is_target_slow: true }, 1);
-    while let Some(sent) = replicator.take_outgoing_within(&identities(), true, room) {
+    while let Some(sent) = replicator.take_outgoing_within(&identities(), room) {
         assert!(sent.size <= room.bytes, "{} bytes", sent.size);
         assert_eq!(i64::from(closed(&sent).header().base_sequence), records);
         replicator.on_outcome(BatchOutcome::Acked { base_offset: records }, 0);

@@ -53,28 +53,6 @@ fn an_acknowledgement_below_the_position_is_a_loss_however_long_the_log_is_by_th
 }
 
 #[test]
-fn records_that_were_lost_before_a_transaction_are_copied_again() {
-    let mut replicator = with_twenty_records();
-    write(&mut replicator, Prepared { transactional: true, ..batch(20, 30) }, 0);
-    assert!(replicator.uncommitted_position().is_none());
-    let aborted = TargetEnd { log_end: 31, ..nothing() };
-    read_end(&mut replicator, &aborted);
-    assert_eq!(replicator.state().name(), StateName::Truncated);
-    assert_eq!(replicator.accept_truncated_target(&aborted, 0), Some(0));
-}
-
-#[test]
-fn a_transaction_that_has_lost_a_batch_is_not_committed() {
-    let mut replicator = with_twenty_records();
-    for base in [20, 30] {
-        write(&mut replicator, Prepared { transactional: true, ..batch(base, 10) }, 20);
-    }
-    assert!(replicator.uncommitted_position().is_none());
-    read_end(&mut replicator, &TargetEnd { log_end: 31, ..ours(20) });
-    assert_eq!(replicator.fetch_offset(), Some(20));
-}
-
-#[test]
 fn a_loss_of_other_writers_records_alone_does_not_stop_the_partition() {
     let mut replicator = with_twenty_records();
     replicator.reset(0);
@@ -82,16 +60,17 @@ fn a_loss_of_other_writers_records_alone_does_not_stop_the_partition() {
     assert_eq!(write(&mut replicator, batch(20, 10), 20).records, 10);
 }
 
-/// A batch with one offset: a copy (`c`), a copy in a transaction (`t`), a commit marker (`C`), an abort marker (`A`), or another
-/// writer's record (`x`).
+/// A batch with one offset: a copy (`c`), a copy in a transaction (`t`), a commit marker (`C`), an abort marker (`A`), a marker
+/// that retires the flow's producer id (`R`), or another writer's record (`x`).
 fn batch_at(offset: i64, kind: u8) -> Bytes {
-    let transactional = b"tCA".contains(&kind);
+    let transactional = b"tCAR".contains(&kind);
     let producer_id = match kind {
-        b'c' => 7,
+        b'c' | b'R' => 7,
         b'x' => 3,
         _ => TRANSACTIONAL,
     };
-    let stamp = Stamp { producer_id, producer_epoch: 0, base_sequence: offset as i32, transactional };
+    let base_sequence = if kind.is_ascii_uppercase() { -1 } else { offset as i32 };
+    let stamp = Stamp { producer_id, producer_epoch: 0, base_sequence, transactional };
     let mut builder = BatchBuilder::new(Compression::None, 0);
     builder.push(0, Some(&Bytes::from(vec![0, 0, 0, u8::from(kind == b'C')])), None, &[]);
     let mut bytes = builder.finish(stamp, offset).expect("a batch").bytes().to_vec();
@@ -191,9 +170,9 @@ fn a_partition_goes_on_if_its_lost_copies_are_back() {
 }
 
 #[test]
-fn only_a_committed_transaction_counts_as_a_kept_copy() {
+fn neither_a_marker_nor_an_earlier_transaction_counts_as_a_kept_copy() {
     // The end of the log after the loss, and the source offset from which Strait copies again.
-    for (end, from) in [("tt", None), ("tA", None), ("tC", Some(14)), ("cC", Some(14))] {
+    for (end, from) in [("tt", None), ("tA", None), ("tC", None), ("cR", Some(14))] {
         let log = "c".repeat(13) + end;
         let mut replicator = with_twenty_records();
         replicator.reset(0);

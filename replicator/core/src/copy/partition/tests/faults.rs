@@ -1,4 +1,4 @@
-//! Whatever fails, the target gets each record once and in order: by seed, over origins and transactions.
+//! Whatever fails, the target gets each record once and in order: by seed, over origins and other writers.
 
 use std::collections::BTreeMap;
 
@@ -6,17 +6,14 @@ use super::*;
 use crate::offset_map::{Located, Translation};
 use crate::offsets::{Downstream, Upstream};
 
-/// A target that does what a broker does with sequences and transactions.
+/// A target that does what a broker does with sequences.
 #[derive(Default)]
 struct Target {
-    /// Offsets and values that a read_committed reader sees, or will after a commit.
+    /// Offsets and values that a reader sees.
     values: Vec<(i64, String)>,
     log_end: i64,
     producers: BTreeMap<i64, Producer>,
-    /// What the open transaction wrote.
-    open: Option<Vec<(i64, String)>>,
     batches: Vec<WrittenBatch>,
-    stored: Option<Position>,
 }
 
 #[derive(Default)]
@@ -49,12 +46,10 @@ impl Target {
             producer.next_sequence = Some(header.base_sequence + header.records_count);
         }
         self.log_end += i64::from(header.records_count);
-        let transactional = header.attributes.is_transactional();
-        let values = if transactional { self.open.get_or_insert_default() } else { &mut self.values };
         let records = open(&batch, DecompressionLimit(1 << 20)).expect("readable");
         for (offset, record) in (base_offset..).zip(records) {
             let value = String::from_utf8(record.value.unwrap_or_default().to_vec()).expect("text");
-            values.push((offset, value));
+            self.values.push((offset, value));
         }
         if let Some(origin) = identities().origin_of(header.producer_id) {
             let base_sequence = Sequence::new(header.base_sequence).expect("a sequence");
@@ -62,24 +57,6 @@ impl Target {
             self.batches.push(WrittenBatch { origin, base_sequence, base_offset, records });
         }
         BatchOutcome::Acked { base_offset }
-    }
-
-    /// Ends the open transaction; the marker takes an offset.
-    fn end(&mut self, commit: Option<Position>) {
-        let values = self.open.take().unwrap_or_default();
-        self.log_end += 1;
-        if let Some(stored) = commit {
-            self.values.extend(values);
-            self.stored = Some(stored);
-        }
-    }
-
-    /// A new instance of the transactional producer.
-    fn fence(&mut self) {
-        if self.open.is_some() {
-            self.end(None);
-        }
-        self.producers.remove(&TRANSACTIONAL);
     }
 
     fn tail(&self, with_batches: bool) -> TargetEnd {
@@ -94,9 +71,7 @@ impl Target {
             log_end: self.log_end,
             batches,
             extent: None,
-            committed_end: 0,
-            foreign_end: 0,
-            ends_with_marker: false,
+            ..TargetEnd::default()
         }
     }
 }
@@ -114,7 +89,6 @@ impl Seed {
 #[derive(Clone, Copy)]
 struct Mix {
     origins: bool,
-    transactions: bool,
     other_writers: bool,
 }
 
@@ -126,8 +100,7 @@ fn origin_of(offset: i64, mix: Mix) -> Origin {
 fn fetched(offset: i64, random: &mut Seed, mix: Mix) -> Prepared {
     let stretch_end = (offset / 10 + 1) * 10;
     let count = (1 + random.below(7) as i64).min(stretch_end - offset);
-    let transactional = mix.transactions && (offset / 50) % 2 == 1;
-    Prepared { origin: origin_of(offset, mix), transactional, ..batch(offset, count) }
+    Prepared { origin: origin_of(offset, mix), ..batch(offset, count) }
 }
 
 struct Run {
@@ -180,12 +153,10 @@ impl Run {
             self.replicator.on_fetched(vec![item], next);
         }
         self.produce();
-        self.end_transaction();
-        if self.random.below(4) == 0 && self.target.open.is_none() {
+        if self.random.below(4) == 0 {
             let (position, chunks) = self.replicator.position_to_store();
             assert!(chunks.is_empty(), "too few runs for a chunk");
             self.stored = position;
-            self.target.stored = None;
         }
         if self.mix.other_writers && self.random.below(5) == 0 {
             self.target.log_end += 1 + self.random.below(3) as i64;
@@ -210,36 +181,10 @@ impl Run {
             };
             self.replicator.on_outcome(outcome, self.now_ms);
         }
-        if lost && self.target.open.is_some() {
-            self.abort();
-        }
     }
 
-    fn abort(&mut self) {
-        self.target.fence();
-        self.replicator.on_aborted(self.now_ms);
-        self.replicator.on_transactional_identity();
-    }
-
-    fn end_transaction(&mut self) {
-        if self.target.open.is_none() || self.random.below(3) != 0 {
-            return;
-        }
-        match self.replicator.uncommitted_position() {
-            Some(position) if self.random.below(4) != 0 => {
-                self.target.end(Some(position.0));
-                self.replicator.on_committed();
-            }
-            Some(_) | None => self.abort(),
-        }
-    }
-
-    /// Killed and started again from what is stored; the transaction that was open is aborted.
+    /// Killed and started again from what is stored.
     fn restart(&mut self) {
-        self.target.fence();
-        if let Some(stored) = self.target.stored.take() {
-            self.stored = stored;
-        }
         self.repeated += self.replicator.repeated();
         self.replicator = PartitionReplicator::new(self.settings, self.stored.clone(), false);
     }
@@ -266,29 +211,21 @@ fn copy_through_faults(seed: u64, mix: Mix) {
 #[test]
 fn each_record_arrives_once_and_in_order() {
     for seed in 0..500 {
-        copy_through_faults(seed, Mix { origins: false, transactions: false, other_writers: false });
+        copy_through_faults(seed, Mix { origins: false, other_writers: false });
     }
 }
 
 #[test]
 fn records_of_two_origins_arrive_once_and_in_order() {
     for seed in 0..500 {
-        copy_through_faults(seed, Mix { origins: true, transactions: false, other_writers: false });
-    }
-}
-
-#[test]
-fn records_arrive_once_and_in_order_when_transactions_come_and_go() {
-    for seed in 0..500 {
-        copy_through_faults(seed, Mix { origins: false, transactions: true, other_writers: false });
-        copy_through_faults(seed, Mix { origins: true, transactions: true, other_writers: false });
+        copy_through_faults(seed, Mix { origins: true, other_writers: false });
     }
 }
 
 #[test]
 fn records_arrive_once_between_those_of_other_writers() {
     for seed in 0..500 {
-        copy_through_faults(seed, Mix { origins: true, transactions: true, other_writers: true });
+        copy_through_faults(seed, Mix { origins: true, other_writers: true });
     }
 }
 
@@ -296,7 +233,7 @@ fn records_arrive_once_between_those_of_other_writers() {
 fn each_record_arrives_at_least_once_and_repetitions_are_counted() {
     let settings = Settings { delivery: Delivery::AtLeastOnce, ..SETTINGS };
     for seed in 0..500 {
-        let mix = Mix { origins: false, transactions: false, other_writers: false };
+        let mix = Mix { origins: false, other_writers: false };
         let mut run = Run::new(seed, mix, settings);
         run.run_to_the_end();
         let mut newest = -1;

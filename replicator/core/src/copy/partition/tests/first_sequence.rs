@@ -15,15 +15,7 @@ fn first_sent(stored: Position, log_end: i64, written: &[(i64, i64, i64)]) -> (i
         let batches = replicator.searches_batches().then(|| batches.clone().collect());
         let sequences = sequences.clone().unwrap_or_default();
         replicator.on_target_end(
-            &TargetEnd {
-                sequences,
-                log_end,
-                batches,
-                extent: None,
-                committed_end: 0,
-                foreign_end: 0,
-                ends_with_marker: false,
-            },
+            &TargetEnd { sequences, log_end, batches, extent: None, ..TargetEnd::default() },
             0,
         );
     }

@@ -12,11 +12,7 @@ fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
     let adopts_sequences = position.sequences.is_empty();
     let mut partition = PartitionReplicator::new(SETTINGS, position, adopts_sequences);
     let coalesce = CoalesceRules { small_batch_bytes: 0, ..RULES.coalesce };
-    partition.set_rules(WriteRules {
-        transactions: TransactionUse::Never,
-        source_is_compacted: is_compacted,
-        coalesce,
-    });
+    partition.set_rules(WriteRules { source_is_compacted: is_compacted, coalesce });
     let (abilities, codec) = (Abilities::ALL.into(), Compression::None);
     partition.keep_offsets(SameOffsetRules {
         abilities,
@@ -42,9 +38,7 @@ fn target(markers: i64, records: i64) -> TargetEnd {
         log_end,
         batches: Some(vec![written]),
         extent: Some(LogExtent { log_start: 0, leader_end: log_end, own_markers: Some(markers) }),
-        committed_end: 0,
-        foreign_end: 0,
-        ends_with_marker: false,
+        ..TargetEnd::default()
     }
 }
 

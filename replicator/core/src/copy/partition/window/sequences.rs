@@ -17,7 +17,7 @@ struct Track {
     oldest_timestamp: i64,
 }
 
-/// Stamps the batches that are written outside of transactions. An origin begins with the sequence that the position has for it.
+/// Stamps the batches. An origin begins with the sequence that the position has for it.
 #[derive(Debug, Default)]
 pub(in crate::copy::partition) struct SequenceWriter {
     tracks: Vec<Track>,
@@ -31,8 +31,10 @@ impl SequenceWriter {
         position: &Position,
         identities: &Identities,
     ) -> Stamp {
-        let Identity { producer_id, producer_epoch } =
-            identities.of(sent.origin).expect("a batch is queued when its identity is known");
+        let Identity { producer_id, producer_epoch } = identities
+            .of(sent.origin)
+            .expect("a batch is queued when its identity is known")
+            .with_serial(position.producer_serial);
         let index = self.tracks.iter().position(|track| track.origin == sent.origin).unwrap_or_else(|| {
             let (origin, next_sequence) = (sent.origin, position.sequences.get(sent.origin));
             self.tracks.push(Track {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use strait_client::{Connection, ConnectionError, Pending};
-use strait_replicator_core::copy::{AcknowledgementPace, RequestLimit, RequestLoad, TransactionPacing};
+use strait_replicator_core::copy::{AcknowledgementPace, RequestLimit, RequestLoad};
 use strait_replicator_core::distance::{ProduceWindow, Sent};
 use strait_wire::message::produce::ProduceRequest;
 use tokio::time::Instant;
@@ -31,11 +31,6 @@ pub(in crate::flow::copy) struct TargetSide {
     pub(in crate::flow::copy) is_reading_ends: bool,
     pub(in crate::flow::copy) request_limit: RequestLimit,
     pub(in crate::flow::copy) rounds: Rounds,
-    pub(super) pacing: TransactionPacing,
-    /// The time for which a timer was last set.
-    pub(super) wakes_at_ms: u64,
-    /// Counts the passes over the pipelines.
-    passes: usize,
 }
 
 /// The requests on one connection.
@@ -59,7 +54,6 @@ pub(super) struct InFlight {
     pub(super) response: Option<Result<Pending<ProduceRequest>, ConnectionError>>,
     pub(super) taken: Vec<Taken>,
     pub(super) load: RequestLoad,
-    pub(super) transactional: bool,
     pub(super) sent: Sent,
     pub(super) sent_at: Instant,
 }
@@ -75,9 +69,6 @@ impl Default for TargetSide {
             is_reading_ends: false,
             request_limit: RequestLimit::default(),
             rounds: Rounds::default(),
-            pacing: TransactionPacing::default(),
-            wakes_at_ms: 0,
-            passes: 0,
         }
     }
 }
@@ -94,13 +85,6 @@ impl TargetSide {
     pub(in crate::flow::copy) fn remove_ready(&mut self, index: usize) {
         self.pipelines.iter_mut().for_each(|pipeline| pipeline.ready.retain(|ready| *ready != index));
         self.moving.retain(|moving| *moving != index);
-    }
-
-    /// Each pass begins with another pipeline, because the first one may take all the room that transactions have.
-    pub(super) fn pipelines_in_turn(&mut self) -> impl Iterator<Item = usize> + use<> {
-        self.passes = self.passes.wrapping_add(1);
-        let (count, first) = (self.pipelines.len(), self.passes % self.pipelines.len());
-        (first..count).chain(0..first)
     }
 
     pub(super) fn has_ready(&self) -> bool {

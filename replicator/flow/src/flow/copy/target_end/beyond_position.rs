@@ -38,6 +38,8 @@ pub async fn records_beyond(
             partition: *partition,
             question: EndQuestion {
                 generation: 0,
+                producer_serial: position.producer_serial,
+                retires: false,
                 from: position.target_offset,
                 needs_sequences: true,
                 needs_batches: false,

@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
+use futures_util::{StreamExt, stream};
 use strait_client::{Connection, ConnectionError, TopicPartition, UnsupportedApiError};
 use strait_replicator_core::copy::{EndQuestion, EndSearch, Identities, TargetEnd};
 use strait_wire::batch::BatchError;
-use strait_wire::error_code::ErrorCode;
+use strait_wire::error_code::{ErrorClass, ErrorCode};
 use strait_wire::message::describe_producers::{DescribeProducersRequest, ProducerState, TopicRequest};
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
+use super::retirement::retire;
 use crate::flow::assignment::End;
 use crate::flow::same_offsets::leader_ends;
 use crate::partition_reader::{FetchError, PartitionFetch};
@@ -18,6 +20,8 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const EARLIEST_LOCAL: i64 = -4;
 const SCAN_BYTES: i32 = 1 << 20;
+/// The logs of so many partitions are searched at once.
+const SCANS_AT_ONCE: usize = 16;
 /// The fetched offset is below the log's end, so the broker waits only for a read from tiered storage.
 const SCAN_WAIT_MS: i32 = 5_000;
 
@@ -69,15 +73,28 @@ impl EndReader {
         &self,
         asked: &[EndRequest],
     ) -> Result<Vec<Result<TargetEnd, EndError>>, EndError> {
+        let retiring = asked.iter().filter(|one| one.question.retires);
+        let retiring = Vec::from_iter(
+            retiring.map(|one| (one.target.topic.as_str(), one.partition, one.question.producer_serial)),
+        );
+        let markers = retire(&self.connection, &self.identities, &retiring).await?;
         // The log's end first: batches that are written meanwhile then are behind it.
         let ends = self.offsets(asked, LATEST).await?;
         let producers = self.producers(asked).await?;
         let extents = self.extents(asked).await?;
-        let mut tails = Vec::with_capacity(asked.len());
-        for one in asked {
-            tails.push(self.tail(one, &ends, &producers, &extents).await);
-        }
-        Ok(tails)
+        let (markers, ends, producers, extents) = (&markers, &ends, &producers, &extents);
+        let tails = Vec::from_iter(asked.iter().map(|one| async move {
+            let (topic, partition) = (one.target.topic.clone(), one.partition);
+            let has_retired = match markers.get(&(topic.clone(), partition)) {
+                Some(code) if code.is_ok() => true,
+                Some(&code) if code.class() != ErrorClass::Fatal => {
+                    return Err(EndError::Refused { topic, partition, code });
+                }
+                Some(_) | None => false,
+            };
+            Ok(TargetEnd { has_retired, ..self.tail(one, ends, producers, extents).await? })
+        }));
+        Ok(stream::iter(tails).buffered(SCANS_AT_ONCE).collect().await)
     }
 
     /// The log's start and the leader's log end, for the partitions that ask for them.

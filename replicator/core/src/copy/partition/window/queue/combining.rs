@@ -52,16 +52,17 @@ impl Queue {
         self.next_data().and_then(Prepared::batch).map_or(0, |batch| batch.size())
     }
 
-    /// Takes the batch at the front of the queue, together with those behind it that fit.
+    /// Takes the batch at the front of the queue, together with those behind it that fit and lie below the source offset `end`.
     pub(in crate::copy::partition) fn pop_combined(
         &mut self,
         room: RequestRoom,
+        end: i64,
         rules: &Rules,
     ) -> Option<Prepared> {
         if self.next_batch_bytes() > room.bytes {
             return self.pop_piece(room.bytes, rules.settings.decompression_limit);
         }
-        let cut = rules.next_cut(self.items.front()?.source_base);
+        let cut = rules.next_cut(self.items.front()?.source_base).min(end);
         let mut limits = rules.write.coalesce;
         limits.max_batch_bytes = limits.max_batch_bytes.min(room.bytes);
         if room.is_target_slow {

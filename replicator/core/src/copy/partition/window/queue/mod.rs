@@ -31,8 +31,9 @@ impl Queue {
         self.bytes
     }
 
-    pub(in crate::copy::partition) fn batches(&self) -> usize {
-        self.batches
+    /// The items that have data.
+    pub(in crate::copy::partition) fn data(&self) -> impl Iterator<Item = &Prepared> {
+        self.items.iter().filter(|item| item.batch().is_some())
     }
 
     /// The next batch to send.
@@ -40,7 +41,7 @@ impl Queue {
         if self.batches == 0 {
             return None;
         }
-        self.items.iter().find(|item| item.batch().is_some())
+        self.data().next()
     }
 
     pub(in crate::copy::partition) fn push_back(&mut self, item: Prepared) {
