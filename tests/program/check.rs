@@ -13,7 +13,7 @@ fn each_test_that_cannot_run_is_named() {
     terminal.expect("check --offline", 0, &["strait.toml: valid"]);
     let untested = [
         "could not test Strait's permissions, because west did not answer",
-        "could not test whether the target has enough brokers and offers transactions",
+        "could not test whether the target has enough brokers",
         "could not test whether the target can preserve source offsets",
         "topics and groups were not tested",
         "permissions for a failover were not tested",

@@ -47,8 +47,6 @@ pub enum Resource<'a> {
     Topic(&'a str),
     /// All topics whose names begin so.
     Topics(&'a str),
-    /// All transactional ids that begin so.
-    TransactionalIds(&'a str),
     Cluster,
 }
 
@@ -57,9 +55,6 @@ impl<'a> Resource<'a> {
         match self {
             Self::Topic(name) => vec!["--topic", name],
             Self::Topics(prefix) => vec!["--topic", prefix, "--resource-pattern-type", "prefixed"],
-            Self::TransactionalIds(prefix) => {
-                vec!["--transactional-id", prefix, "--resource-pattern-type", "prefixed"]
-            }
             Self::Cluster => vec!["--cluster"],
         }
     }

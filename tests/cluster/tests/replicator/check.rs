@@ -364,22 +364,3 @@ fn settings_that_cannot_work_are_named() {
         assert!(exit == Some(code) && problems.contains(found), "{setting}: {exit:?}, {problems}");
     }
 }
-
-#[test]
-fn a_target_without_a_transaction_log_is_named() {
-    let (world, lacking) = (World::enter(), ["transaction.state.log.replication.factor=3"]);
-    let ours = Kafka::start_with(OURS, &lacking).expect("our broker");
-    let kafka = Kafka::start_with(CURRENT, &lacking).expect("Apache Kafka");
-    let file = world.folder().join("check.toml");
-    for (east, west, is_lacking) in [(&ours, &kafka, true), (&kafka, &ours, false)] {
-        let (east, west) = (east.address(), west.address());
-        let clusters =
-            format!("[clusters.east]\nbootstrap = '{east}'\n[clusters.west]\nbootstrap = '{west}'");
-        fs::write(&file, format!("{clusters}\n[[flows]]\nsource = 'east'\ntarget = 'west'"))
-            .expect("written");
-        let problems = Value::from(check(&file).1).to_string();
-        for text in ["cannot create its transaction log", "delivery=at_least_once"] {
-            assert_eq!(problems.contains(text), is_lacking, "{problems}");
-        }
-    }
-}

@@ -1,4 +1,5 @@
-//! After a clean stop, no request of the previous daemon can still arrive, so a compacted partition continues at once. After a kill it waits.
+//! After a clean stop, no request of the previous daemon can still arrive, so a partition continues under its producer id. After a kill,
+//! it retires that id before it writes old records. It waits in neither case.
 
 use std::time::Duration;
 
@@ -8,13 +9,12 @@ use strait_cluster_tests::digest::Contents;
 use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::writer::Writer;
-use strait_cluster_tests::{produce, topic};
+use strait_cluster_tests::{produce, segment, topic};
 
 const TOPIC: &str = "changelog";
 const REMOTE: &str = "east.changelog";
 const WAIT: &str = "may still reach the target";
 const RECORDS_PER_ROUND: u64 = 10;
-/// Recent records are written by sequence. Old ones need a transaction, which must wait for any late request by sequence.
 const OLD: Duration = Duration::from_hours(48);
 
 fn write_round(writer: &mut Writer, round: u64, age: Duration) -> Result<u64> {
@@ -42,7 +42,7 @@ fn assert_copied_without_wait(bridge: &Bridge, strait: &mut Strait, round: u64) 
 }
 
 #[test]
-fn only_a_kill_causes_the_wait() {
+fn only_a_kill_causes_a_marker() {
     let bridge = Bridge::enter_ours(&[], &[]);
     topic::create(&bridge.east, TOPIC, 1, &["cleanup.policy=compact"]).expect("a topic");
     let mut writer = Writer::open(&bridge.east.address(), &[]).expect("a producer");
@@ -62,12 +62,14 @@ fn only_a_kill_causes_the_wait() {
         assert_copied_without_wait(&bridge, &mut strait, round + 1);
     }
 
+    let markers = || {
+        let batches = segment::batches(&bridge.west, REMOTE, 0).expect("the log");
+        batches.iter().filter(|batch| batch.end.is_some()).count()
+    };
+    assert_eq!(markers(), 0);
     strait.kill().expect("killed");
     write_round(&mut writer, 5, OLD).expect("written");
     strait.restart().expect("started again");
-    let look = |strait: &Strait| {
-        let detail = detail(strait)?;
-        Ok(if detail.contains(WAIT) { Attempt::Done(()) } else { Attempt::NotYet(detail) })
-    };
-    strait.wait("the wait for late requests", wait::HANG, look).expect("the wait");
+    assert_copied_without_wait(&bridge, &mut strait, 5);
+    assert_eq!(markers(), 1);
 }

@@ -9,7 +9,7 @@ use strait_cluster_tests::cases::Cases;
 use strait_cluster_tests::digest::{Contents, Entry};
 use strait_cluster_tests::produce::{Load, Stream};
 use strait_cluster_tests::random::Random;
-use strait_cluster_tests::segment::{self, Batch, End};
+use strait_cluster_tests::segment;
 use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::{settings, topic};
@@ -17,7 +17,6 @@ use strait_cluster_tests::{settings, topic};
 const PARTITIONS: i32 = 4;
 const RATE: u64 = 20_000;
 const LIMIT: Duration = Duration::from_secs(120);
-const STATE: &str = "__strait_state";
 /// In the log, of records that are written again.
 const REPEATED: &str = "repeated=";
 
@@ -43,32 +42,10 @@ fn transactions(bridge: &Bridge, random: &mut Random) {
     }
     let repetitions = ordeal.finish();
     assert_eq!(repetitions, 0, "records that are at the target twice");
-    let state = segment::batches(&bridge.west, STATE, 0).expect("the log");
-    let commits = filled_commits(&state);
     for partition in 0..PARTITIONS {
         let batches = segment::batches(&bridge.west, "east.transfers", partition).expect("the log");
-        assert!(batches.iter().all(|batch| batch.is_transactional), "a batch is in no transaction");
-        let of_partition = filled_commits(&batches);
-        assert!(0 < of_partition && of_partition <= commits, "{of_partition} of {commits} transactions");
-        let producers =
-            |batches: &[Batch]| -> Vec<i64> { batches.iter().map(|batch| batch.producer_id).collect() };
-        let known = producers(&state);
-        assert!(producers(&batches).iter().all(|producer| known.contains(producer)), "positions of another");
+        assert!(batches.iter().all(|batch| !batch.is_transactional), "recent records need no marker");
     }
-    println!("{commits} transactions with positions");
-}
-
-/// Transactions of which a partition has batches, that were committed.
-fn filled_commits(batches: &[Batch]) -> usize {
-    let (mut commits, mut is_filled) = (0, false);
-    for batch in batches.iter().filter(|batch| batch.is_transactional) {
-        match batch.end {
-            None => is_filled = true,
-            Some(End::Abort) => is_filled = false,
-            Some(End::Commit) => commits += usize::from(std::mem::take(&mut is_filled)),
-        }
-    }
-    commits
 }
 
 fn at_least_once(bridge: &Bridge, random: &mut Random) {

@@ -40,7 +40,7 @@ fn compacted_and_old_topics_end_with_a_record_before_and_after_a_kill() {
     for (name, config, _) in topics {
         topic::create(&bridge.east, name, 1, &[config]).expect("a topic");
     }
-    // Only transactions store positions, so the restart has to find each last record at the target.
+    // Only new layouts store positions, so the restart has to find each last record at the target.
     let mut strait = bridge.strait("all", "schemas|history|table", "position_interval_ms = 3600000");
     for (keys, kills) in [(0..10, false), (10..11, true), (11..15, false)] {
         for (name, _, age) in topics {
@@ -59,7 +59,7 @@ fn compacted_and_old_topics_end_with_a_record_before_and_after_a_kill() {
         }
     }
     let markers = remote_batches(&bridge, "schemas").iter().filter(|batch| batch.end.is_some()).count();
-    assert_eq!(markers, 1, "recent records with consecutive offsets need no further transaction");
+    assert_eq!(markers, 0, "recent records with consecutive offsets need no marker");
 }
 
 #[test]

@@ -63,7 +63,6 @@ const TARGET_RULES: &[(Resource<'_>, &[&str])] = &[
         &["Create", "Describe", "Read", "Write", "DescribeConfigs", "AlterConfigs", "Alter"],
     ),
     (Resource::Topic("__strait_state"), &["Create", "Describe", "Read", "Write"]),
-    (Resource::TransactionalIds("strait-east--west-"), &["Describe", "Write"]),
 ];
 
 #[test]

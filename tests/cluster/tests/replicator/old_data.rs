@@ -15,13 +15,12 @@ use strait_cluster_tests::random::Random;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::writer::Writer;
-use strait_cluster_tests::{segment, settings, topic};
+use strait_cluster_tests::{reader, segment, settings, topic};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 const PARTITIONS: i32 = 4;
 const LIMIT: Duration = Duration::from_secs(120);
 const KEPT: &str = "retention.ms=-1";
-const TRANSACTIONS_USED: &str = "initialized a transactional producer at the target";
 const OWNED: &str = "this instance owns the flow";
 
 #[test]
@@ -65,9 +64,8 @@ fn old_topics(bridge: &Bridge, random: &mut Random) {
     let (kills, keeps_data) = (kills().max(4), |kill: u64| kill % 4 < 2);
     let mut ordeal = Ordeal { bridge, strait: bridge.start("old", &plan), kills, keeps_data };
     ordeal.kill_often(&names, random);
-    let modes = [Mode::Transactions, Mode::Transactions, Mode::Both];
-    for (name, mode) in names.iter().zip(modes) {
-        ordeal.finish(name, mode);
+    for name in &names {
+        ordeal.finish(name);
     }
 }
 
@@ -81,11 +79,10 @@ fn transactions(bridge: &Bridge, random: &mut Random) {
     let mut ordeal =
         Ordeal { bridge, strait: bridge.start(NAME, &plan), kills: kills(), keeps_data: |_| false };
     ordeal.kill_often(&[NAME.to_owned()], random);
-    ordeal.finish(NAME, Mode::Transactions);
+    ordeal.finish(NAME);
 }
 
 /// Transactions of two producers between each other, one in three aborted; gives how many records are committed.
-/// The last transaction is committed, because a copy may end with a marker if its source ends with a long aborted one.
 fn fill_transactions(bridge: &Bridge, name: &str, random: &mut Random) -> usize {
     let begin = (SystemTime::now() - 30 * DAY).duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
     let begin = i64::try_from(begin.as_millis()).expect("small");
@@ -109,9 +106,8 @@ fn fill_transactions(bridge: &Bridge, name: &str, random: &mut Random) -> usize 
                 writer.flush().expect("acknowledged");
             }
         }
-        for (party, writer) in writers.iter().enumerate() {
-            let is_last = round + 1 == rounds && party + 1 == writers.len();
-            if random.between(0, 3) == 0 && !is_last {
+        for writer in &writers {
+            if random.between(0, 3) == 0 {
                 writer.abort().expect("aborted");
             } else {
                 writer.commit().expect("committed");
@@ -132,23 +128,13 @@ fn compacted(bridge: &Bridge, random: &mut Random) {
     let mut ordeal =
         Ordeal { bridge, strait: bridge.start(NAME, &plan), kills: kills(), keeps_data: |_| false };
     ordeal.kill_often(&[NAME.to_owned()], random);
-    ordeal.finish(NAME, Mode::TransactionsUpToLastGap);
+    ordeal.finish(NAME);
 }
 
 /// A copy takes seconds, so that deaths find it under way.
 fn slow(plan: Plan, rate: u64) -> Plan {
     let limits = "partition_fetch_bytes = 65536".to_owned();
     Plan { limits, ..plan }.with(&format!("rate_limit_bytes = {rate}"))
-}
-
-/// What carries a topic's records to the target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mode {
-    Transactions,
-    /// Sequences may carry the consecutive records at the end of a compacted topic.
-    TransactionsUpToLastGap,
-    /// Sequences carry the new ones.
-    Both,
 }
 
 struct Ordeal<'a> {
@@ -206,12 +192,11 @@ impl Ordeal<'_> {
     }
 
     /// Waits for the rest of a topic and compares all of it.
-    fn finish(&mut self, name: &str, mode: Mode) {
+    fn finish(&mut self, name: &str) {
         let bridge = self.bridge;
         let remote = format!("east.{name}");
         let pair = Pair { source: (&bridge.east, name), target: (&bridge.west, &remote), flow: FLOW };
         pair.assert_copied(&mut self.strait, Timestamps::Compared, LIMIT).expect("copied");
-        assert!(self.strait.log().contains(TRANSACTIONS_USED), "no transaction was used");
         let records = Contents::read(&bridge.west, &remote).expect("the target").count();
         let partitions = topic::bounds(&bridge.west, &remote).expect("the target").into_keys();
         let mut batches = Vec::new();
@@ -222,19 +207,9 @@ impl Ordeal<'_> {
                 "{remote}-{partition} ends with a marker"
             );
         }
-        // A last record is a batch of its own.
-        let in_sequences = batches.iter().filter(|batch| !batch.is_transactional && batch.count > 1).count();
-        println!(
-            "{name}: {records} records the same after {} kills; {in_sequences} of {} batches outside of transactions",
-            self.kills,
-            batches.len()
-        );
-        assert!(batches.iter().any(|batch| batch.is_transactional), "{name}: no batch is in a transaction");
-        let expected = match mode {
-            Mode::Transactions => 0..1,
-            Mode::TransactionsUpToLastGap => 0..batches.len() / 2,
-            Mode::Both => 1..batches.len(),
-        };
-        assert!(expected.contains(&in_sequences), "{name}: {in_sequences} batches for {mode:?}");
+        let written = reader::count_written(&bridge.west, &remote).expect("the target");
+        assert_eq!(written, records, "{name}: what a consumer with read_uncommitted gets");
+        let markers = batches.iter().filter(|batch| batch.end.is_some()).count();
+        println!("{name}: {records} records the same after {} kills, with {markers} markers", self.kills);
     }
 }

@@ -1,4 +1,4 @@
-//! One of 100 partitions that are copied in transactions is in turn forbidden, below its minimum ISR, without a leader, and given an
+//! One of 100 partitions with old or compacted records is in turn forbidden, below its minimum ISR, without a leader, and given an
 //! oversized record. The other 99 keep up and the one shows its cause, both before and after a restart of the daemon.
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,7 +20,7 @@ use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
-use strait_cluster_tests::{admin, produce, reader, segment, topic};
+use strait_cluster_tests::{admin, produce, reader, topic};
 
 const COMPACTED: &str = "cleanup.policy=compact";
 const TWO_DAYS: Duration = Duration::from_secs(2 * 86_400);
@@ -177,7 +177,7 @@ impl Sites {
         let plan = |topics| Plan::one_flow(&from, &to, topics).with("sync_topic_configs = false");
         let (mut strait, load) =
             (Strait::start(world.folder(), &plan("tables|history"))?, Load::start(&east)?);
-        // Once a transaction has been copied and read, the internal topics of Kafka and of Strait exist.
+        // Once a record has been copied and read, the internal topics of Kafka and of Strait exist.
         wait_for_rounds(&mut strait, west.broker(1), "east.history", 1, wait::HANG);
         strait.stop(wait::HANG)?;
         west.add_kafka(2, &[])?;
@@ -230,7 +230,7 @@ impl Sites {
         wait_for_rounds(&mut self.strait, self.west.broker(1), REMOTE, self.load.rounds() + 1, wait::HANG);
     }
 
-    /// The healthy topics have each record once and in order, and were written in transactions.
+    /// The healthy topics have each record once and in order.
     fn finish(mut self) {
         let (rounds, west) = (self.load.finish(), self.west.broker(1));
         for (name, partitions, ..) in HEALTHY {
@@ -239,10 +239,8 @@ impl Sites {
             pair.assert_copied(&mut self.strait, Timestamps::Compared, wait::HANG).expect("copied");
             let records = rounds * partitions as usize;
             pair.assert_same(records as u64).expect("compared");
-            let batches = segment::batches(west, &remote, 0).expect("the log");
-            assert!(batches.iter().any(|batch| batch.is_transactional), "{remote} has no transaction");
             let written = reader::count_written(west, &remote).expect("the target");
-            println!("{name}: {records} records committed, {written} written");
+            assert_eq!(written, records, "what a consumer with read_uncommitted gets from {remote}");
         }
     }
 }

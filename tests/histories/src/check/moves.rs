@@ -8,7 +8,7 @@ use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_b
 use super::offsets::SHORT_JUMP;
 use super::routes::routes;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
-use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
+use crate::history::{Group, Move, Operation, Topic, Unsent};
 
 /// After this long without a disturbance, a planned move has no reason to fail.
 const READY_TIME: Duration = Duration::from_secs(20);
@@ -299,12 +299,8 @@ fn is_rightly_incomplete(facts: &Facts, report: &Report, has_unmapped_group: boo
             || gap.ends_with("the offset map does not cover it") && has_unmapped_group
             || gap.contains("was created again") && facts.has(Circumstance::DeletedTopic)
     };
-    let lacks_transactions = facts.status.flows.iter().any(|(_, flow)| {
-        facts.setup.missing_calls == Some((flow.target, Calls::Transactions))
-            && flow.last_error.as_ref().is_some_and(|error| error.contains("does not offer transactions"))
-    });
     let gaps = &report.findings.gaps;
-    report.result == "incomplete" && gaps.iter().all(is_true) && (!gaps.is_empty() || lacks_transactions)
+    report.result == "incomplete" && gaps.iter().all(is_true) && !gaps.is_empty()
 }
 
 fn gaps(report: &Report) -> Option<Failure> {

@@ -6,7 +6,7 @@ use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
 use crate::history::{Flow, Naming, Pair, Site, Topic};
 
-/// More copies of a record than crashes and aborted transactions can explain.
+/// More copies of a record than crashes can explain.
 const MOST_COPIES: usize = 12;
 /// A write that keeps failing is retried at this interval.
 const RETRY_SECONDS: u64 = 5;
@@ -17,6 +17,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     for (id, log) in &facts.logs {
         let found = [
             doubled(facts, id, &named),
+            uncommitted_copy(facts, id, log),
             reordered(facts, id, log, &named),
             unwanted(facts, id, log),
             old_value(facts, id, log),
@@ -26,6 +27,18 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     failures
         .extend(vanished(facts, &named).into_iter().chain(returned_topic(facts)).chain(false_loss(facts)));
     failures
+}
+
+/// Consumers with `read_uncommitted` get the records of aborted and open transactions too, so none of these may be a copy. A gateway's
+/// producer can write one record to both clusters.
+fn uncommitted_copy(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
+    let mut records = log.uncommitted.iter().filter_map(|entry| entry.record);
+    let copy = records
+        .find(|record| facts.records[*record].log.site != id.site && facts.setup.gateways.is_none())?;
+    Some(Failure::new(
+        Symptom::DoubledRecord,
+        format!("{id} has an uncommitted copy of {}", facts.describe(copy)),
+    ))
 }
 
 /// For each key, the last record of a compacted log.

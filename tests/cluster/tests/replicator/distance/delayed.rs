@@ -46,7 +46,6 @@ fn far_clusters_get_each_record_once() {
         sites.assert_copied(&mut strait, topic);
     }
 
-    // Longer than a transaction stays open at a near target.
     west_line.set_round_trip(Duration::from_millis(220));
     strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &json!({ "compression": "zstd" })).expect("changed");
     let before = west_line.bytes();

@@ -15,7 +15,7 @@ use strait_cluster_tests::random::Random;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{segment, settings};
+use strait_cluster_tests::{reader, segment, settings};
 
 use site::{PARTITIONS, Site};
 use workload::{Kind, Numbers, Workload};
@@ -127,6 +127,8 @@ fn count(strait: &mut Strait, workload: &Workload, east: &Site, west: &Site) {
         })
     };
     let copied = strait.wait(&format!("all of {kind:?}"), LIMIT, look).expect("copied");
+    let written = reader::count_written(west.broker(), &kind.remote_topic()).expect("the target");
+    assert_eq!(written, copied.iter().map(Vec::len).sum::<usize>(), "{kind:?} with read_uncommitted");
     let left = workload::read(east, kind.topic()).expect("the source");
     for partition in 0..PARTITIONS {
         let (copied, place) = (&copied[partition], format!("{}-{partition}", kind.topic()));

@@ -1,5 +1,5 @@
 //! Groups resume at their very next record: after kills, across transactions' markers, aborted data and what compaction
-//! left out, for data that is copied by sequences and in transactions, also after the local data is gone.
+//! left out, for recent and for old data, also after the local data is gone.
 //! `STRAIT_KILLS` (3; by hand 100), `STRAIT_OFFSET_RECORDS` (30,000; by hand 1,000,000), `STRAIT_MM2` (0; 1 shows what
 //! MirrorMaker 2 makes of the same groups).
 

@@ -145,7 +145,6 @@ fn a_target_without_markers_gets_nothing_of_a_transactional_topic() {
     for prefix in ["__strait", "orders", "plain", "heartbeats", "mm2", "east"] {
         access::allow(&west, Resource::Topics(prefix), &["All"]).expect("allowed");
     }
-    access::allow(&west, Resource::TransactionalIds("strait"), &["All"]).expect("allowed");
     let plan = Plan::one_flow(&east.address(), &west.open_address(), "orders|plain").with(SAME);
     let mut strait = Strait::start(world.folder(), &plan).expect("strait");
     let refused = strait.wait_partition(FLOW, ("orders", 0), "refused", wait::HANG).expect("refused");

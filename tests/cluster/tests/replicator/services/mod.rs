@@ -97,10 +97,9 @@ fn event_hubs_as_source() -> Result<()> {
             RESTART_PRODUCERS,
             UNTESTED_PERMISSIONS,
             "warning .. `strait flow update west--east compression=none`",
-            "warning .. `strait flow update west--east delivery=at_least_once`",
         ],
     )?;
-    scenario.move_out_and_back(&mut scenario.copy("")?, "compression=none delivery=at_least_once")
+    scenario.move_out_and_back(&mut scenario.copy("")?, "compression=none")
 }
 
 #[test]
@@ -118,7 +117,6 @@ fn event_hubs_as_target() -> Result<()> {
     let avoidable = [
         NO_ACL_SYNC,
         "warning .. `compression = \"none\"`",
-        "warning west does not offer transactions .. delivery=at_least_once",
         "warning .. `sync_topic_configs = false`",
         "warning .. topics, including Strait's own .. `checkpoints = false`",
         "failure .. `rehearse_interval_ms = 0`",
@@ -128,7 +126,7 @@ fn event_hubs_as_target() -> Result<()> {
     scenario.check("rehearse_interval_ms = 60000", &[&lasting[..], &avoidable].concat())?;
     admin::delete(east, "wide")?;
     admin::delete(east, "odd-")?;
-    let advised = "compression = 'none'\ndelivery = 'at_least_once'\nsync_topic_acls = false\nsync_topic_configs = false";
+    let advised = "compression = 'none'\nsync_topic_acls = false\nsync_topic_configs = false";
     scenario.check(advised, &lasting)?;
     let mut strait = scenario.copy(advised)?;
     accept_shorter(&strait, "retention.ms")?;

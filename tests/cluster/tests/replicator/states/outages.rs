@@ -176,10 +176,6 @@ fn plan(cases: &[Case], ends: &[Kafka; 2], extra: &str) -> Plan {
             plan.clusters.push((alias.clone(), address));
         }
         let mut more = format!("heartbeat_interval_ms = 0\n{extra}\n");
-        // Hangs with an open transaction.
-        if case.outage.name() == "hung" {
-            more += "delivery = \"transactions\"\n";
-        }
         if case.outage == Outage::Refused {
             more += &format!(
                 "[clusters.{}.sasl]\nmechanism = \"PLAIN\"\nusername = \"strait\"\npassword_file = {:?}\n",
@@ -228,7 +224,7 @@ fn outages_are_shown_and_pass() {
     lag_is_known_where_nothing_is_copied(&mut place);
 }
 
-/// Whatever does not answer, and with transactions open.
+/// Whatever does not answer.
 fn stops_at_once(place: &mut Setup) {
     place.fill(120..5_000);
     place.cases.iter().for_each(Case::begin);
