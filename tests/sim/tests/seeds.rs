@@ -58,7 +58,7 @@ fn records_that_cannot_be_counted_are_reported() {
 /// resets it. Few seeds get there, and a change of the model or of a rule can lead one elsewhere, so the search begins with a known one.
 #[test]
 fn records_come_twice_only_with_a_warning() {
-    const KNOWN: u64 = 1091;
+    const KNOWN: u64 = 2377;
     let mut runs = (KNOWN..KNOWN + 4 * SEEDS)
         .map(|seed| (seed, run_with_same_offsets(seed, Some(Bug::RepeatsInSilence), false).violations));
     let (seed, silent) = runs.find(|(_, violations)| !violations.is_empty()).expect("a seed with repeats");
