@@ -11,9 +11,11 @@ const ABOVE_ALLOCATED: u64 = (1 << 12) - 1;
 
 /// The bit above those, which JSON still has.
 const MARKER_BIT: u32 = 52;
-/// The remaining bits of a positive id hold its serial number.
+/// The bits from here up to the gateway's hold the serial number.
 const SERIAL_SHIFT: u32 = 53;
-const SERIALS: u16 = 1 << (63 - SERIAL_SHIFT);
+/// The gateway sets this bit in the ids of the clients that it carries across a move, and uses all lower ones in its own way.
+const GATEWAY_BIT: u32 = 62;
+const SERIALS: u16 = 1 << (GATEWAY_BIT - SERIAL_SHIFT);
 
 /// The cluster that a record was first produced to, as the flow numbers them. Batches that other flows wrote to the
 /// source keep their origin, so that no replication cycle copies a record back.
@@ -51,7 +53,7 @@ impl Identity {
 
     /// The producer id of a batch without its serial number. Compare only this with the ids in a state topic.
     pub fn published_id(producer_id: i64) -> i64 {
-        if producer_id < 0 { producer_id } else { producer_id & ((1 << SERIAL_SHIFT) - 1) }
+        if producer_id >> GATEWAY_BIT == 0 { producer_id & ((1 << SERIAL_SHIFT) - 1) } else { producer_id }
     }
 
     pub(super) fn serial_of(producer_id: i64) -> u16 {
@@ -157,5 +159,24 @@ impl Identities {
     pub fn producer_ids(&self) -> impl Iterator<Item = (Origin, i64)> {
         let known = (0..).zip(&self.by_origin);
         known.filter_map(|(index, identity)| Some((Origin(index), identity.as_ref()?.producer_id)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_id_of_a_carried_client_counts_as_one_of_a_flow() {
+        let own = Identity { producer_id: (2_048 << ALLOCATED_BITS) | 7, producer_epoch: 0 };
+        let carried_in_first_move = (1 << GATEWAY_BIT) | (1 << 51) | 7;
+        assert_eq!(Identities::new(own).origin_of(carried_in_first_move), None);
+        for serial in Identity::serials_after(0) {
+            let producer_id = own.with_serial(serial).producer_id;
+            assert_eq!(
+                (producer_id >> GATEWAY_BIT, Identity::published_id(producer_id)),
+                (0, own.producer_id)
+            );
+        }
     }
 }
