@@ -91,6 +91,7 @@ impl Copy {
         let (now, place) = (self.now(), self.place(index));
         let Ok(end) = end else {
             let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
+            self.with(index, |copied| copied.replicator.on_end_unanswered(question));
             return self.with(index, |copied| copied.replicator.on_end_not_found(question, state, now));
         };
         let Some(effect) = self.with(index, |copied| copied.replicator.on_end_found(question, &end, now))

@@ -14,7 +14,7 @@ use super::outcome::Interruption;
 
 /// The longest time that a request is assumed to take until the target writes it: the timeout of produce requests.
 pub(super) const LONGEST_DELAY_MS: u64 = 30_000;
-/// After so many failures in a row, a target is assumed to allow no marker. Some close the connection instead of refusing it.
+/// After so many lost connections, a target is assumed to allow no marker. Some close the connection instead of refusing it.
 const MOST_FAILED_MARKERS: u32 = 10;
 
 /// Whether any request of a shard, or of its previous owner, may still reach the target. A partition that begins while none can need

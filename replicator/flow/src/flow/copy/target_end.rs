@@ -121,6 +121,7 @@ impl CopyTask {
                 for asked in &read.asked {
                     let state = PartitionState::Unreachable { detail: detail.clone() };
                     self.with_partition(asked.index, |copied| {
+                        copied.replicator.on_end_unanswered(asked.question);
                         copied.replicator.on_end_not_found(asked.question, state, now_ms);
                     });
                 }

@@ -102,11 +102,15 @@ impl PartitionReplicator {
         })
     }
 
-    /// A search has failed. The partition shows `state`, and asks again after a backoff.
-    pub fn on_end_not_found(&mut self, question: EndQuestion, state: PartitionState, now_ms: u64) {
+    /// The connection of a search was lost. Call [`Self::on_end_not_found`] too.
+    pub fn on_end_unanswered(&mut self, question: EndQuestion) {
         if let Some(appending) = self.writer.appending_mut().filter(|_| question.retires) {
             appending.late.on_markers_failed();
         }
+    }
+
+    /// A search has failed. The partition shows `state`, and asks again after a backoff.
+    pub fn on_end_not_found(&mut self, question: EndQuestion, state: PartitionState, now_ms: u64) {
         if question.generation == self.generation {
             let pause_ms = if question.retires { MARKER_PAUSE_MS } else { 0 };
             self.on_target_end_failed(now_ms + pause_ms, state);

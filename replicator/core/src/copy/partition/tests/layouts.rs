@@ -117,6 +117,21 @@ fn the_producer_id_is_retired_only_if_a_late_request_could_do_harm() {
 }
 
 #[test]
+fn passing_errors_do_not_end_the_attempts_to_retire_a_producer_id() {
+    let mut replicator = after_crash(with_gaps_in_flight(), 0);
+    replicator.set_old_before(1);
+    for minute in 0..20 {
+        fetch(&mut replicator, vec![compacted(&[0, 1, 5, 8, 9])]);
+        let now_ms = minute * 60_000;
+        let question = replicator.poll_end_question(now_ms).expect("a question");
+        assert!(question.retires, "{minute}");
+        let state = PartitionState::Unreachable { detail: "NOT_ENOUGH_REPLICAS".to_owned() };
+        replicator.on_end_not_found(question, state, now_ms);
+        answer(&mut replicator, nothing(), false, now_ms + 59_000);
+    }
+}
+
+#[test]
 fn a_target_that_allows_no_marker_is_waited_for() {
     let mut replicator = after_crash(with_gaps_in_flight(), 0);
     fetch(&mut replicator, vec![compacted(&[5])]);
