@@ -53,10 +53,10 @@ impl Uncounted {
         }
     }
 
-    /// Looks the records up in the position's layout, if it has one.
-    pub(super) fn locate(&mut self, position: &Position) {
-        let end_in = |layout: &Layout| layout.end_of(position.source_offset, self.records.clone());
-        self.layout_end = position.layout.as_ref().map(end_in);
+    /// Looks the records up in a layout. Returns how many others must have been written between them.
+    pub(super) fn locate(&mut self, layout: &Layout, from: i64) -> i64 {
+        self.layout_end = Some(layout.end_of(from, self.records.clone()));
+        layout.missing_among(from, self.records.clone())
     }
 
     /// `None` unless the layout has the source offsets of records that remain to be counted off.

@@ -57,6 +57,23 @@ impl Layout {
         end
     }
 
+    /// How many records precede the last of the given ones without being among them. The target has had these too, but its cleaner may
+    /// have removed the last batch of their origin.
+    pub(in crate::copy) fn missing_among(&self, from: i64, mut records: Vec<(Origin, i64)>) -> i64 {
+        let mut missing = 0;
+        for (origin, span) in self.spans(from..i64::MAX).filter(|(_, span)| span.end < i64::MAX) {
+            let mut length = span.end - span.start;
+            if let Some((_, left)) = records.iter_mut().find(|(of, _)| *of == origin) {
+                (length, *left) = ((length - *left).max(0), (*left - length).max(0));
+            }
+            if records.iter().all(|(_, left)| *left == 0) {
+                break;
+            }
+            missing += length;
+        }
+        missing
+    }
+
     /// Whether these are the first records from an offset on.
     pub(in crate::copy) fn begins_with(&self, from: i64, origin: Origin, runs: &[SourceRun]) -> bool {
         let end = runs.last().map_or(from, SourceRun::source_end);
@@ -152,6 +169,13 @@ mod tests {
     fn a_number_of_records_ends_behind_the_last_of_them() {
         for (own, others, end) in [(0, 0, 10), (2, 0, 12), (3, 0, 16), (3, 1, 17), (3, 9, 28), (1, 4, 11)] {
             assert_eq!(layout().end_of(10, vec![(Origin::SOURCE, own), (NORTH, others)]), end);
+        }
+    }
+
+    #[test]
+    fn records_before_those_of_another_origin_are_missing_if_nothing_counts_them() {
+        for (own, others, missing) in [(0, 0, 0), (1, 0, 0), (3, 9, 0), (1, 4, 2), (0, 1, 3)] {
+            assert_eq!(layout().missing_among(10, vec![(Origin::SOURCE, own), (NORTH, others)]), missing);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Compacted and old records wait for their layout, and for the retirement of producer ids under which a request may still arrive.
 
 use super::*;
+use crate::copy::position::LogExtent;
 use crate::copy::testing::restarted;
 use crate::rewrite::SkipReason;
 
@@ -87,6 +88,14 @@ fn records_that_retention_deleted_after_a_crash_are_counted_in_the_layout() {
     assert_eq!((replicator.on_retention_gap(8), replicator.repeated()), (Some((8, 7)), 0));
     fetch_again(&mut replicator, &batch(8, 5));
     assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(3));
+}
+
+#[test]
+fn copies_that_the_target_has_deleted_and_forgotten_are_reported_as_repeated() {
+    let mut replicator = restarted(&mut with_gaps_in_flight());
+    let extent = Some(LogExtent { log_start: 5, leader_end: 5, own_markers: None });
+    answer(&mut replicator, TargetEnd { log_end: 5, extent, ..nothing() }, true, 0);
+    assert_eq!(replicator.repeated(), 5);
 }
 
 #[test]
