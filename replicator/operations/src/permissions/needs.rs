@@ -390,7 +390,6 @@ mod tests {
             "east Read billing",
             "east Write west.heartbeats",
             "west Write east.heartbeats",
-            "east Write strait-west--east-strait-check",
             "east Alter ",
             "west Alter ",
         ] {
