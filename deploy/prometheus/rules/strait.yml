@@ -212,6 +212,16 @@ groups:
           description: 'The target may lack {{ $labels.kind }} of the source. `strait status {{ $labels.flow }}` shows the error.'
           runbook_url: docs/runbooks/alerts.md#straitsyncfailed
           dashboard_url: '/d/strait'
+      - alert: StraitCopyDiffers
+        expr: max by (flow, kind) (label_replace(strait_problem{code="copy_differs"}, "kind", "$1", "subject", "(.*)"))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The copy of {{ $labels.flow }} differs from its source ({{ $labels.kind }})'
+          description: 'A move would lose records. `strait status {{ $labels.flow }} losses` lists the differences.'
+          runbook_url: docs/runbooks/alerts.md#straitcopydiffers
+          dashboard_url: '/d/strait'
       - alert: StraitFailoverNotReady
         expr: max by (flow, check) (label_replace(strait_problem{code="not_ready"}, "check", "$1", "subject", "(.*)"))
         for: 5m

@@ -127,7 +127,7 @@ fn known(state: &str) -> Known {
         "missed_tombstones" => (
             Tone::Bad,
             "The source may have removed tombstones before the flow read them.",
-            "Verify the topic to find keys that only the target has.",
+            "If this loss stays open, verify the topic to find keys that only the target has.",
         ),
         "standby" => (Tone::Off, "Another instance runs the flow.", ""),
         "failed_over" | "inactive" => {

@@ -152,6 +152,7 @@ fn hostile() -> FlowDetails<'static> {
             reason: HOSTILE,
             first_offset: 1,
             last_offset: 2,
+            is_open: true,
             skipped_by: Some((text(), text())),
             at_ms: NOW_MS,
         }],

@@ -369,6 +369,8 @@ pub struct Loss<'a> {
     pub first_offset: i64,
     pub last_offset: i64,
     pub at_ms: i64,
+    /// It counts as a problem until somebody accepts it.
+    pub is_open: bool,
     /// Who skipped these offsets, and why.
     pub skipped_by: Option<(String, String)>,
 }

@@ -30,8 +30,6 @@ pub mod offset_map;
 pub mod existing_copy;
 // Finding the records of one log in another.
 pub mod matching;
-// Tombstones that the source removed before the flow read them.
-pub mod missed_tombstones;
 // A source that has lost its data but kept its cluster id.
 pub mod emptied_source;
 // Resuming where MirrorMaker 2 stopped.

@@ -85,16 +85,6 @@ impl Window {
     pub fn find(&self, record: Fingerprint, from: usize) -> Option<usize> {
         self.records.range((record, from)..=(record, usize::MAX)).next().map(|(_, number)| *number)
     }
-
-    /// Removes the first such record, so that it matches only once. Returns whether there was one.
-    pub fn take(&mut self, record: Fingerprint) -> bool {
-        self.find(record, 0).is_some_and(|number| self.records.remove(&(record, number)))
-    }
-
-    /// Whether no record is left to be taken.
-    pub fn is_empty(&self) -> bool {
-        self.records.is_empty()
-    }
 }
 
 impl FromIterator<Fingerprint> for Window {
@@ -143,12 +133,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_records_are_found_in_their_order_and_taken_one_by_one() {
+    fn equal_records_are_found_in_their_order() {
         let mut window = Window::from_iter([7, 8]);
         window.push(7);
         assert_eq!([0, 1, 3].map(|from| window.find(7, from)), [Some(0), Some(2), None]);
-        assert_eq!([7, 7, 7, 8].map(|record| window.take(record)), [true, true, false, true]);
-        assert!(window.is_empty() && window.end() == 3);
+        assert_eq!(window.end(), 3);
     }
 
     #[test]

@@ -33,10 +33,12 @@ use axum::routing::get;
 use strait_console::view::{FlowDetails, Overview, Partition, Session, Standing, Worker};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_http::{Caller, Role};
+use strait_replicator_core::copy::SUPERSEDED;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::AuditLog;
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::verification::ListedLoss;
 use strait_replicator_operations::worker::WorkerRegistry;
 
 use crate::blocking::{Blocking, large_routes};
@@ -222,7 +224,9 @@ impl Console {
                 Ok(strait_console::form(&form::of_flow(flow, &desired), session))
             }
             Page::Flow { flow, section } => {
-                let details = self.section(find(flow)?, &flows, *section);
+                let status = find(flow)?;
+                let losses = if *section == Section::Losses { self.losses(status) } else { Vec::new() };
+                let details = self.section(status, &flows, *section, &losses);
                 Ok(strait_console::flow(&details, *section, query, session))
             }
             Page::Topic { flow, topic } => {
@@ -265,8 +269,24 @@ impl Console {
         details
     }
 
+    /// The ledger and the audit's differences, the newest last.
+    fn losses(&self, status: &FlowStatus) -> Vec<ListedLoss> {
+        let losses = &self.daemon.failover.verifications.audits.losses;
+        let mut listed =
+            [losses.ledger(&status.id, status.ledger()), losses.differences(&status.id)].concat();
+        listed.retain(|one| one.entry.reason != SUPERSEDED);
+        listed.sort_by_key(|one| one.entry.at_ms);
+        listed
+    }
+
     /// The same with what only this section shows, because those lists can be long.
-    fn section<'a>(&self, status: &'a FlowStatus, flows: &[FlowStatus], section: Section) -> FlowDetails<'a> {
+    fn section<'a>(
+        &self,
+        status: &'a FlowStatus,
+        flows: &[FlowStatus],
+        section: Section,
+        losses: &'a [ListedLoss],
+    ) -> FlowDetails<'a> {
         let failover = &self.daemon.failover;
         let has_partitions = matches!(section, Section::Topics | Section::Partitions);
         let partitions = if has_partitions { views::partitions(status, None) } else { Vec::new() };
@@ -284,6 +304,7 @@ impl Console {
             }
             Section::Losses => {
                 let calls = self.calls();
+                details.losses = losses.iter().map(|one| views::loss(&one.entry, one.is_open)).collect();
                 for loss in &mut details.losses {
                     loss.skipped_by = calls.who_skipped(&status.id, loss);
                 }

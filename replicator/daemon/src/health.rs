@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use strait_failover::operation::{Operation, OperationKind, OperationState};
-use strait_health::facts::{Clients, Facts, Finding, FlowFacts, RECENT_LOSS_MS, TopicFacts};
+use strait_health::facts::{Clients, Facts, Finding, FlowFacts, TopicFacts};
 use strait_health::{Health, RunningOperation, ShardFacts};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::{Flow, OnRefused};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
 use strait_replicator_operations::failover::operations::{ActiveSide, OperationError};
+use strait_replicator_operations::failover::verification::ListedLoss;
 
 /// Answers for REST, the metrics and the console.
 #[derive(Clone)]
@@ -48,7 +49,7 @@ impl HealthSource {
     pub(crate) fn of_own_shards(&self, flow: &Flow) -> Option<ShardFacts> {
         let (id, now_ms) = (flow.id(), unix_ms());
         let status = [self.status.flow(&id).filter(|_| self.status.runs_here(&id))?];
-        let mut facts = self.of_flow(flow, self.measure(&status, now_ms).first()?, now_ms, Scope::OwnShards);
+        let mut facts = self.of_flow(flow, self.measure(&status, now_ms).first()?, Scope::OwnShards);
         if !self.status.has_partitions(&id) {
             // These are the stored positions of all shards.
             facts.topics.clear();
@@ -83,7 +84,7 @@ impl HealthSource {
         for measured in flows {
             let status = measured.status;
             let Some(flow) = applied.flows.iter().find(|flow| flow.id() == status.id) else { continue };
-            let (mut found, opposite) = (self.of_flow(flow, measured, now_ms, scope), flow.reversed().id());
+            let (mut found, opposite) = (self.of_flow(flow, measured, scope), flow.reversed().id());
             let is_reserve = is_paused_in_file(&status.id)
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
@@ -104,7 +105,7 @@ impl HealthSource {
         Health::of(&facts)
     }
 
-    fn of_flow(&self, flow: &Flow, measured: &MeasuredFlow<'_>, now_ms: i64, scope: Scope) -> FlowFacts {
+    fn of_flow(&self, flow: &Flow, measured: &MeasuredFlow<'_>, scope: Scope) -> FlowFacts {
         let (mut facts, status, rpo) = (FlowFacts::default(), measured.status, &measured.rpo);
         (facts.id, facts.source, facts.target) = (flow.id(), flow.source.clone(), flow.target.clone());
         // The status follows a pause and its end only after a moment.
@@ -143,15 +144,18 @@ impl HealthSource {
         facts.failed_syncs = failed_syncs(status);
         facts.failing_task =
             status.failing_tasks.first_key_value().map(|(warning, error)| format!("{warning} ({error})"));
-        facts.recent_losses = recent_losses(flow, status, now_ms);
+        let audits = &self.failover.verifications.audits;
+        facts.open_losses = open_by_reason(audits.losses.open_entries(&status.id));
+        facts.open_differences = open_by_reason(audits.losses.differences(&status.id));
+        let differing = facts.open_differences.values().map(|(_, topic)| topic);
+        facts.recopyable_topics =
+            differing.filter(|topic| self.control.may_recopy(flow, status, topic)).cloned().collect();
+        facts.audit = audits.backlog(flow, &status.partitions);
         facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;
         facts.operation =
             operations.current(&status.id).filter(|one| !one.state.has_ended()).map(|one| running(flow, one));
-        let moved_at_ms = [flow.id(), flow.reversed().id()]
-            .iter()
-            .filter_map(|id| operations.latest(id)?.ended_at_ms)
-            .max();
+        let moves = [flow.id(), flow.reversed().id()].map(|id| operations.latest(&id));
         let evaluations = &self.failover.readiness;
         let (readiness, others) = match scope {
             Scope::OwnShards => (evaluations.latest_here(&status.id), None),
@@ -174,7 +178,14 @@ impl HealthSource {
                 *seconds = Some(seconds.map_or(unreported, |known| known.max(unreported)));
             }
         }
-        let readiness = readiness.filter(|latest| Some(latest.evaluated_at_ms) > moved_at_ms);
+        let readiness = readiness.filter(|latest| {
+            moves.iter().flatten().all(|one| {
+                // A move checks the flow that its last step has started. A failure may be from before that start.
+                let last_step =
+                    one.steps.last().filter(|_| latest.is_ready && one.state == OperationState::Done);
+                Some(latest.evaluated_at_ms) > last_step.map(|step| step.started_at_ms).or(one.ended_at_ms)
+            })
+        });
         facts.failed_checks = readiness.map(|latest| {
             latest.failures().map(|one| Finding::new(one.check.as_str(), &one.found, &one.fix)).collect()
         });
@@ -260,6 +271,9 @@ fn add_partition(topic: &mut TopicFacts, one: &PartitionStatus) {
     {
         topic.troubled_partitions.push((one.partition, one.state.to_string(), one.detail.clone()));
     }
+    if one.awaits_acceptance {
+        topic.acceptable_stops.push((one.partition, one.state.to_string()));
+    }
     if one.state != StateName::Shifted
         && one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty())
     {
@@ -284,21 +298,13 @@ fn failed_syncs(status: &FlowStatus) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// The ledger survives a restart, but it also lists as `refused` what an operator has skipped or dropped. Those entries count only if the
-/// flow may skip records without being asked, and has skipped some in this process.
-fn recent_losses(flow: &Flow, status: &FlowStatus, now_ms: i64) -> BTreeMap<String, usize> {
-    let refused = StateName::Refused.as_str();
-    let mut policies =
-        flow.topic_settings.iter().filter_map(|table| table.on_refused).chain([flow.on_refused]);
-    let has_skipped = policies.any(|policy| policy != OnRefused::Stop)
-        && status.losses.counts.iter().any(|count| count.reason == refused && count.ranges > 0);
-    let mut losses = BTreeMap::new();
-    for one in status.ledger().iter().filter(|one| now_ms - one.at_ms < RECENT_LOSS_MS) {
-        if one.reason != StateName::Skipped.as_str() && (one.reason != refused || has_skipped) {
-            *losses.entry(one.reason.clone()).or_default() += 1;
-        }
+/// For each reason, the number of open ranges and the topic of the first.
+fn open_by_reason(losses: Vec<ListedLoss>) -> BTreeMap<String, (usize, String)> {
+    let mut open = BTreeMap::new();
+    for ListedLoss { entry, .. } in losses.into_iter().filter(|one| one.is_open) {
+        open.entry(entry.reason).or_insert((0, entry.topic)).0 += 1;
     }
-    losses
+    open
 }
 
 fn running(flow: &Flow, operation: Operation) -> RunningOperation {

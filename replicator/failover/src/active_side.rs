@@ -680,7 +680,7 @@ mod tests {
             (Failback, Step::CatchUpBack, None, true, None),
             (Failback, Step::DrainBack, None, true, Some(opens_target)),
             (Failback, Step::SyncGroupsBack, None, true, Some(Next::Do(Step::OpenSource))),
-            (Failback, Step::CompareRecords, None, false, None),
+            (Failback, Step::RunFlow, None, false, None),
         ] {
             let record = ActiveRecord::of(&advanced(begun(kind, 5), Some(step)), ENDS, None);
             let lost = record.lost_move(Remains { stored_start_ms, is_flow_held, ..Remains::default() }, 9);

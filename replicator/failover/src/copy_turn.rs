@@ -13,8 +13,6 @@ pub enum Preparation {
     SetPositions,
     /// The unsent records that must not be copied are entered into its ledger.
     SkipUnsent,
-    /// It learns since when its source has had anything new.
-    NoteReopened,
     /// It passes the records that were copied to its source while it rested.
     PassReturned,
     /// With equal offsets, it passes the offsets of a jump that its source has deleted.
@@ -25,7 +23,6 @@ pub enum Preparation {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RestingFlow {
     pub exists: bool,
-    pub is_held: bool,
     /// Its source may have records from before clients last left it, as after a failover.
     pub has_unsent: bool,
     /// The operation has counted those records itself, and has applied `--unsent` to them.
@@ -36,19 +33,17 @@ pub struct RestingFlow {
     pub shares_repair: bool,
     /// The cluster that it writes to has lost records.
     pub is_target_damaged: bool,
-    pub is_target_rebuilt: bool,
     /// It has yet to get the positions from which it refills that cluster.
     pub must_refill: bool,
 }
 
 impl Preparation {
     /// In the order in which they are done. The ledger is complete before a position passes anything.
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 6] = [
         Self::FinishRepair,
         Self::ForgetDeletedTopics,
         Self::SetPositions,
         Self::SkipUnsent,
-        Self::NoteReopened,
         Self::PassReturned,
         Self::PassExpiredJump,
     ];
@@ -66,11 +61,6 @@ impl RestingFlow {
             Preparation::ForgetDeletedTopics => self.exists && !self.is_target_damaged,
             Preparation::SetPositions => true,
             Preparation::SkipUnsent => self.has_unsent,
-            // Unsent records are older than the move.
-            Preparation::NoteReopened => {
-                (!self.has_unsent || self.is_settled || self.is_target_rebuilt)
-                    && (!self.exists || self.is_held)
-            }
             Preparation::PassReturned => self.exists,
             Preparation::PassExpiredJump => self.has_unsent && !self.must_refill && self.is_inverse,
         }
@@ -115,26 +105,18 @@ mod tests {
     #[test]
     fn a_flow_is_prepared_for_what_has_happened_to_it() {
         let new = RestingFlow { is_inverse: true, ..RestingFlow::default() };
-        let held = RestingFlow { exists: true, is_held: true, ..new };
+        let held = RestingFlow { exists: true, ..new };
         let failed_over = RestingFlow { has_unsent: true, ..held };
         let refilling = RestingFlow { is_target_damaged: true, must_refill: true, ..failed_over };
         for (flow, expected) in [
-            (new, &[SetPositions, NoteReopened][..]),
-            (held, &[FinishRepair, ForgetDeletedTopics, SetPositions, NoteReopened, PassReturned]),
-            (
-                RestingFlow { is_held: false, shares_repair: true, ..held },
-                &[ForgetDeletedTopics, SetPositions, PassReturned],
-            ),
+            (new, &[SetPositions][..]),
+            (held, &[FinishRepair, ForgetDeletedTopics, SetPositions, PassReturned]),
+            (RestingFlow { shares_repair: true, ..held }, &[ForgetDeletedTopics, SetPositions, PassReturned]),
             (
                 failed_over,
                 &[FinishRepair, ForgetDeletedTopics, SetPositions, SkipUnsent, PassReturned, PassExpiredJump],
             ),
-            (RestingFlow { is_settled: true, ..failed_over }, &Preparation::ALL),
             (refilling, &[SetPositions, SkipUnsent, PassReturned]),
-            (
-                RestingFlow { is_target_rebuilt: true, ..refilling },
-                &[SetPositions, SkipUnsent, NoteReopened, PassReturned],
-            ),
         ] {
             assert_eq!(flow.preparations(), expected, "{flow:?}");
         }

@@ -44,8 +44,6 @@ pub mod group_round;
 pub mod arrival;
 // What groups have read again or skipped in a failover.
 pub mod group_counts;
-// Where a group continues if no offset map covers its offset.
-pub mod unread_search;
 // The topic names of the flow that copies back.
 pub mod way_back;
 // Producer ids that two clusters must not share.

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use strait_client::{
     ClientError, Cluster, ConnectionError, IsolationLevel, ListOffsetsAt, UnsupportedApiError,
 };
-use strait_replicator_core::copy::Identity;
+use strait_replicator_core::copy::{Identity, is_hole_filler};
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules};
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
@@ -29,6 +29,11 @@ pub use read_ahead::ReadAhead;
 
 const FETCH_BYTES: i32 = 4 << 20;
 const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
+/// The first offset that is not in tiered storage. A broker without tiers answers with its first record.
+const EARLIEST_LOCAL: ListOffsetsAt = ListOffsetsAt::Timestamp(-4);
+/// How long and how often a fetch waits for tiered storage.
+const REMOTE_WAIT_MS: i32 = 4_000;
+const REMOTE_TRIES: usize = 5;
 
 /// Why a partition can't be read.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +84,7 @@ pub(crate) type Leaders = BTreeMap<i32, Leader>;
 /// A batch that was opened.
 #[derive(Clone, Debug)]
 pub struct OpenBatch {
-    /// None of a marker's, nor of those that are left out.
+    /// None of a marker's, nor of those that are left out, and no fillers of holes.
     pub records: Vec<Record>,
     /// Behind its last offset.
     pub next_offset: i64,
@@ -242,10 +247,12 @@ impl PartitionReader {
                         || self.wanted.as_ref().is_some_and(|wanted| {
                             !wanted.contains(&Identity::published_id(header.producer_id))
                         });
-                    let records = match header.attributes.is_control() || is_left_out {
+                    let mut records = match header.attributes.is_control() || is_left_out {
                         true => Vec::new(),
                         false => open(&batch, OPEN_LIMIT).map_err(wrong)?,
                     };
+                    records.retain(|record| !is_hole_filler(record));
+                    records.shrink_to_fit();
                     let has_append_time = header.attributes.is_log_append_time();
                     OpenBatch { records, next_offset: header.next_offset(), has_append_time }
                 }
@@ -318,10 +325,36 @@ impl PartitionReader {
         offset: i64,
         max_bytes: i32,
     ) -> Result<PartitionData, PartitionError> {
-        if let Some(data) = self.ahead.as_ref().and_then(|ahead| ahead.take_fetched(self, offset, max_bytes))
-        {
+        let data = match self.ahead.as_ref().and_then(|ahead| ahead.take_fetched(self, offset, max_bytes)) {
+            Some(data) => data,
+            None => self.fetch_once(leader, offset, max_bytes, 0).await?,
+        };
+        let has_records =
+            |data: &PartitionData| data.records.as_ref().is_some_and(|records| !records.is_empty());
+        let end = match self.isolation {
+            IsolationLevel::ReadCommitted => data.last_stable_offset,
+            IsolationLevel::ReadUncommitted => data.high_watermark,
+        };
+        // Compaction can leave nothing before the end. But Kafka also answers without records if tiered storage is too slow.
+        if has_records(&data) || offset >= end || offset >= self.offset(EARLIEST_LOCAL).await? {
             return Ok(data);
         }
+        for _ in 0..REMOTE_TRIES {
+            let data = self.fetch_once(leader, offset, max_bytes, REMOTE_WAIT_MS).await?;
+            if has_records(&data) {
+                return Ok(data);
+            }
+        }
+        Err(self.refused(ErrorCode::REQUEST_TIMED_OUT))
+    }
+
+    async fn fetch_once(
+        &self,
+        leader: &Leader,
+        offset: i64,
+        max_bytes: i32,
+        max_wait_ms: i32,
+    ) -> Result<PartitionData, PartitionError> {
         let connection = self.cluster.connection_to(leader.id).await.map_err(|source| self.client(source))?;
         let (topic, partition) = (&self.topic, self.partition);
         let fetch = PartitionFetch {
@@ -330,6 +363,7 @@ impl PartitionReader {
             partition,
             offset,
             max_bytes,
+            max_wait_ms,
             is_committed: self.isolation == IsolationLevel::ReadCommitted,
             outlasts_throttling: true,
             ..PartitionFetch::default()

@@ -11,6 +11,8 @@ use crate::text::{counted, duration};
 /// The states of a partition that is not copied until somebody acts.
 pub(crate) const STOPPED: [&str; 7] =
     ["retention_gap", "recreated", "truncated", "diverged", "refused", "unauthorized", "unreachable"];
+/// The kind of difference in which the target has more than the source.
+pub(crate) const STRAY_RECORDS: &str = "written_at_target";
 
 /// The copy of a set of topics at one cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -116,6 +118,11 @@ impl Loss {
             || states.any(|state| ["recreated", "truncated", "diverged"].contains(&state))
         {
             return Self::default();
+        }
+        if flow.open_differences.keys().any(|kind| kind != STRAY_RECORDS) {
+            // The target lacks older records too, and the audit has not counted them.
+            let seconds = lag_seconds(flow, hop).filter(|seconds| *seconds > flow.rpo_target_seconds);
+            return Self { seconds, ..Self::default() };
         }
         let topics = || hop.topics.values();
         // The lag of an idle partition grows while its end cannot be measured.

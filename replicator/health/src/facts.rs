@@ -49,15 +49,32 @@ pub struct FlowFacts {
     pub failed_syncs: BTreeMap<String, String>,
     /// The warning and the error of a background task that keeps failing.
     pub failing_task: Option<String>,
-    /// The number of ranges that it has lost within [`RECENT_LOSS_MS`], by reason.
-    pub recent_losses: BTreeMap<String, usize>,
+    /// The entries of its ledger that nobody has accepted, by reason: their number, and the topic of the first.
+    pub open_losses: BTreeMap<String, (usize, String)>,
+    /// The same for the differences that the audit has found.
+    pub open_differences: BTreeMap<String, (usize, String)>,
+    /// Those of the topics in `open_differences` for which a recopy would be allowed now.
+    pub recopyable_topics: Vec<String>,
+    pub audit: AuditBacklog,
     pub clients: Clients,
     /// The unfinished operation of either flow of its pair.
     pub operation: Option<RunningOperation>,
 }
 
-/// A loss is a problem for this long. The ledger keeps it for good.
-pub const RECENT_LOSS_MS: i64 = 15 * 60 * 1_000;
+/// The partitions of which the audit cannot say yet whether their copies are whole.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct AuditBacklog {
+    /// It has not looked at them.
+    pub unseen: usize,
+    /// It is comparing records that Strait has not copied itself.
+    pub comparing: usize,
+}
+
+impl AuditBacklog {
+    pub(crate) fn partitions(self) -> usize {
+        self.unseen + self.comparing
+    }
+}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct TopicFacts {
@@ -67,6 +84,9 @@ pub struct TopicFacts {
     pub rpo_seconds: Option<f64>,
     /// The partitions that are neither running nor about to, each with its state and the reason.
     pub troubled_partitions: Vec<(i32, String, String)>,
+    /// Those of them that continue if somebody accepts their loss, each with its state.
+    #[serde(default)]
+    pub acceptable_stops: Vec<(i32, String)>,
     /// Another flow from the same source, along which the clients of this topic have left.
     #[serde(skip)]
     pub left_by: Option<String>,

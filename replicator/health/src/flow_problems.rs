@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::copy::{STOPPED, lag_seconds};
+use crate::copy::{STOPPED, STRAY_RECORDS, lag_seconds};
 use crate::facts::{Facts, Finding, FlowFacts};
 use crate::operation::RunningOperation;
 use crate::placement::Hop;
@@ -12,6 +12,8 @@ use crate::text::{counted, duration, sentence};
 
 /// A timed pause that has not ended this long after its time counts as an indefinite one.
 const OVERDUE_MS: i64 = 60_000;
+/// The checks of readiness that only repeat, a few seconds later, what the facts say about losses and the audit.
+const REPEATING_CHECKS: [&str; 2] = ["losses", "other_writers"];
 
 /// What merely follows from an outage, a pause or a move is left out.
 pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
@@ -47,7 +49,13 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
     }
     problems.extend(partitions(flow, hop).chain(error(flow)).chain(syncs(flow)));
     if flow.operation.is_none() && !flow.is_copied_by_another() {
-        problems.extend(flow.failed_checks.iter().flatten().map(|check| failed_check(flow, check)));
+        problems.extend(
+            flow.failed_checks
+                .iter()
+                .flatten()
+                .filter(|check| !REPEATING_CHECKS.contains(&check.subject.as_str()))
+                .map(|check| failed_check(flow, check)),
+        );
     }
     problems
 }
@@ -77,17 +85,34 @@ fn lag(flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
 }
 
 fn losses(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
-    flow.recent_losses.iter().map(|(reason, ranges)| {
-        let message =
-            format!("{} has recently lost {} of offsets ({reason}).", flow.id, counted(ranges, "range"));
-        Problem::new(
-            Code::RecordsLost,
-            &flow.id,
-            reason,
-            message,
-            NextStep::show("Find out which records are lost.", &flow.id, Section::Losses),
-        )
-    })
+    let id = &flow.id;
+    let lost = flow.open_losses.iter().map(move |(reason, (ranges, topic))| {
+        let message = format!(
+            "{id} has lost {} of offsets ({reason}), such as one of {topic}.",
+            counted(ranges, "range")
+        );
+        let advice = format!(
+            "Look at `strait status {id} losses`, and tell the topic's owners. Then accept the loss."
+        );
+        Problem::new(Code::RecordsLost, id, reason, message, NextStep::accept(advice, id, topic))
+    });
+    lost.chain(flow.open_differences.iter().map(move |(kind, (ranges, topic))| {
+        let message = format!(
+            "The copy of {id} differs from its source in {} of offsets ({kind}), such as one of {topic}.",
+            counted(ranges, "range")
+        );
+        let remedy = match kind.as_str() {
+            STRAY_RECORDS => {
+                format!("Stop the producer that writes at {}, and save its records. Then", flow.target)
+            }
+            _ if flow.recopyable_topics.contains(topic) => {
+                format!("Repair the copy with `strait repair recopy {id} {topic}`, or")
+            }
+            _ => format!("Save the records at {} that you still need. Then", flow.source),
+        };
+        let advice = format!("Look at `strait status {id} losses`. {remedy} accept the difference.");
+        Problem::new(Code::CopyDiffers, id, kind, message, NextStep::accept(advice, id, topic))
+    }))
 }
 
 fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> {
@@ -111,14 +136,24 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
             flow.id,
             counted(count, "partition")
         );
-        Some(Problem::new(
-            code,
-            &flow.id,
-            state,
-            message,
-            NextStep::show(remedy(&flow.id, state, topic, *partition), &flow.id, Section::Partitions),
-        ))
+        let acceptable =
+            hop.topics.iter().find(|(_, topic)| topic.acceptable_stops.iter().any(|(_, stop)| stop == state));
+        let step = match acceptable {
+            Some((topic, _)) => NextStep::accept(effect_of_accepting(state), &flow.id, topic),
+            None => NextStep::show(remedy(&flow.id, state, topic, *partition), &flow.id, Section::Partitions),
+        };
+        Some(Problem::new(code, &flow.id, state, message, step))
     })
+}
+
+fn effect_of_accepting(state: &str) -> &'static str {
+    match state {
+        "recreated" => "Accept the loss, so that the new topic's records follow those of the old one.",
+        "truncated" => {
+            "Find out which cluster has lost records. Then accept the loss, so that Strait continues and copies again what the target lacks."
+        }
+        _ => "Find out which records are lost. Then accept the loss, so that Strait continues.",
+    }
 }
 
 /// Most remedies give records up or repeat them, so they are named and not offered as the step's command.
@@ -133,15 +168,7 @@ fn remedy(id: &str, state: &str, topic: &str, partition: i32) -> String {
         "unreachable" => format!(
             "Check that these partitions have leaders. If you have rebuilt the cluster that receives the copy, run `strait flow restart {id}`."
         ),
-        "recreated" => format!(
-            "To copy the new topic, run `strait flow update {id} on_recreated=continue`, and then `strait flow restart {id}`."
-        ),
-        "truncated" => format!(
-            "Find out which cluster has lost records. To continue, and to copy again what the target has lost, run `strait flow update {id} on_truncated=continue`."
-        ),
-        _ => format!(
-            "Look at these partitions. To accept the loss and continue, run `strait flow update {id} on_{state}=continue`."
-        ),
+        _ => "Look at these partitions, whose details say how they can continue.".to_owned(),
     }
 }
 

@@ -58,7 +58,7 @@ pub struct Protection {
 #[strum(serialize_all = "snake_case")]
 #[schema(as = ProtectionVerdict)]
 pub enum Verdict {
-    /// The copy is current, and clients could move to it.
+    /// The copy is current, the audit knows of no difference, and clients could move to it.
     Protected,
     Moving,
     /// The flow is paused until a set time.
@@ -168,7 +168,8 @@ fn verdict(
     operation: Option<&RunningOperation>,
 ) -> Verdict {
     let is_checked =
-        placement.own.flow.is_some_and(|flow| flow.failed_checks.is_some()) && operation.is_none();
+        placement.own.flow.is_some_and(|flow| flow.failed_checks.is_some() && flow.audit.partitions() == 0)
+            && operation.is_none();
     match copy {
         CopyState::Current | CopyState::Unknown if has_problems => Verdict::AtRisk,
         _ if has_problems => Verdict::Unprotected,
@@ -197,6 +198,11 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
         Some(flow) if flow.failed_checks.is_none() && flow.operation.is_none() => {
             notes.push(format!("Strait has not yet checked whether clients could move to {}.", hop.to))
         }
+        Some(flow) if flow.audit.partitions() > 0 && flow.operation.is_none() => notes.push(format!(
+            "Strait is still comparing {} with the copy at {}.",
+            counted(flow.audit.partitions(), "partition"),
+            hop.to
+        )),
         _ => {}
     }
     notes

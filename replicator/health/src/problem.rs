@@ -31,6 +31,8 @@ pub enum Code {
     /// The subject is the reason in the ledger.
     RecordsLost,
     OffsetsShifted,
+    /// The subject is the kind of difference that the audit has found.
+    CopyDiffers,
     /// The subject is the pattern.
     IdlePattern,
     /// The subject is the state of the topics.
@@ -80,6 +82,7 @@ impl Code {
             | Self::FlowPaused
             | Self::FlowFenced
             | Self::FlowError
+            | Self::CopyDiffers
             | Self::IdlePattern
             | Self::TopicNotCopied
             | Self::SyncFailed

@@ -15,6 +15,9 @@ pub struct NextStep {
     pub flow: String,
     /// The destination of a move.
     pub to: Option<String>,
+    /// The topic whose losses `accept` accepts.
+    #[serde(default)]
+    pub topic: Option<String>,
     /// What `show` shows.
     pub section: Option<Section>,
 }
@@ -32,6 +35,8 @@ pub enum Action {
     Reverse,
     Approve,
     Resume,
+    /// Accepts the losses of a topic, and resumes the partitions that have stopped at one.
+    Accept,
     /// It changes nothing.
     Show,
 }
@@ -53,7 +58,15 @@ pub enum Section {
 
 impl NextStep {
     fn new(text: impl Into<String>, action: Action, flow: &str, command: String) -> Self {
-        Self { text: text.into(), command, action, flow: flow.to_owned(), to: None, section: None }
+        Self {
+            text: text.into(),
+            command,
+            action,
+            flow: flow.to_owned(),
+            to: None,
+            topic: None,
+            section: None,
+        }
     }
 
     pub(crate) fn show(text: impl Into<String>, flow: &str, section: Section) -> Self {
@@ -83,6 +96,11 @@ impl NextStep {
             flow,
             format!("strait failover approve {flow}"),
         )
+    }
+
+    pub(crate) fn accept(text: impl Into<String>, flow: &str, topic: &str) -> Self {
+        let command = format!("strait repair accept {flow} {topic}");
+        Self { topic: Some(topic.to_owned()), ..Self::new(text, Action::Accept, flow, command) }
     }
 
     pub(crate) fn resume(flow: &str) -> Self {

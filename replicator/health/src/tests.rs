@@ -101,6 +101,33 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
         ),
         (&[|facts| facts.flows[0].failed_checks = None], Unknown, &[], ""),
         (&[|facts| orders(facts).uncopied_records = None], Unknown, &[], ""),
+        (&[|facts| facts.flows[0].audit.comparing = 1], Unknown, &[], ""),
+        (
+            &[|facts| {
+                facts.flows[0].open_losses.insert("retention_gap".into(), (1, "orders".into()));
+                facts.flows[0].failed_checks = Some(vec![Finding::new("losses", "", "")]);
+            }],
+            AtRisk,
+            &[RecordsLost],
+            "strait repair accept east--west orders",
+        ),
+        (
+            &[|facts| {
+                _ = facts.flows[0].open_differences.insert("missing_at_target".into(), (1, "orders".into()))
+            }],
+            AtRisk,
+            &[CopyDiffers],
+            "strait repair accept east--west orders",
+        ),
+        (
+            &[|facts| {
+                orders(facts).troubled_partitions.push((0, "diverged".into(), String::new()));
+                orders(facts).acceptable_stops.push((0, "diverged".into()));
+            }],
+            Unprotected,
+            &[PartitionStopped],
+            "strait repair accept east--west orders",
+        ),
         (&[|facts| facts.flows[0].topics.clear()], Unknown, &[], ""),
         (
             &[|facts| (facts.flows[0].state, facts.flows[0].runs_elsewhere) = ("standby".into(), true)],
@@ -287,6 +314,23 @@ fn a_two_way_pair_has_a_set_for_each_cluster_with_clients() {
     let sides = |changes: &[Change]| Vec::from_iter(after(changes).iter().map(Protection::describe_clients));
     assert_eq!(sides(&[two_way]), ["east", "west"]);
     assert_eq!(sides(&[two_way, fail_over]), ["west"]);
+}
+
+#[test]
+fn a_disaster_loses_what_the_audit_has_found_missing() {
+    let differs: Change =
+        |facts| _ = facts.flows[0].open_differences.insert("missing_at_target".into(), (1, "orders".into()));
+    assert_eq!(after(&[differs])[0].loss.describe(), "an unknown number of records");
+    assert_eq!(after(&[differs, fall_behind])[0].verdict, Verdict::Unprotected);
+}
+
+#[test]
+fn a_recopy_is_advised_only_where_it_is_allowed() {
+    let differs: Change =
+        |facts| _ = facts.flows[0].open_differences.insert("missing_at_target".into(), (1, "orders".into()));
+    let allow: Change = |facts| facts.flows[0].recopyable_topics.push("orders".into());
+    let advises = |changes: &[Change]| after(changes)[0].problems[0].step.text.contains("repair recopy");
+    assert_eq!((advises(&[differs]), advises(&[differs, allow])), (false, true));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::btree_map::Entry;
 
 use serde::{Deserialize, Serialize};
 
-use crate::facts::{FlowFacts, TopicFacts};
+use crate::facts::{AuditBacklog, FlowFacts, TopicFacts};
 
 /// A report gives the reasons for so many partitions in each state. A problem names only the first one.
 const MOST_REASONS: usize = 100;
@@ -19,20 +19,21 @@ pub struct ShardFacts {
     uncopied_topics: Vec<(String, String, String)>,
     failed_syncs: BTreeMap<String, String>,
     failing_task: Option<String>,
-    recent_losses: BTreeMap<String, usize>,
+    #[serde(default)]
+    pub audit: AuditBacklog,
+}
+
+impl ShardFacts {
+    /// See [`TopicFacts::acceptable_stops`].
+    pub fn acceptable_stops(&self, topic: &str) -> &[(i32, String)] {
+        self.topics.get(topic).map_or(&[], |topic| &topic.acceptable_stops)
+    }
 }
 
 impl From<FlowFacts> for ShardFacts {
     fn from(flow: FlowFacts) -> Self {
         let FlowFacts {
-            state,
-            mut topics,
-            error,
-            uncopied_topics,
-            failed_syncs,
-            failing_task,
-            recent_losses,
-            ..
+            state, mut topics, error, uncopied_topics, failed_syncs, failing_task, audit, ..
         } = flow;
         let mut counts = BTreeMap::<&str, usize>::new();
         for (_, state, reason) in topics.values_mut().flat_map(|topic| &mut topic.troubled_partitions) {
@@ -42,7 +43,7 @@ impl From<FlowFacts> for ShardFacts {
                 "its worker shows the reason".clone_into(reason);
             }
         }
-        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, recent_losses }
+        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, audit }
     }
 }
 
@@ -74,11 +75,8 @@ impl FlowFacts {
         self.failed_syncs.extend(shards.failed_syncs);
         self.failing_task =
             self.failing_task.take().or(shards.failing_task.map(|task| format!("{task} (on {worker})")));
-        for (reason, ranges) in shards.recent_losses {
-            // The workers' ledgers overlap.
-            let known = self.recent_losses.entry(reason).or_default();
-            *known = ranges.max(*known);
-        }
+        self.audit.unseen += shards.audit.unseen;
+        self.audit.comparing += shards.audit.comparing;
     }
 }
 
@@ -92,5 +90,6 @@ impl TopicFacts {
         };
         self.troubled_partitions.extend(other.troubled_partitions);
         self.troubled_partitions.sort();
+        self.acceptable_stops.extend(other.acceptable_stops);
     }
 }

@@ -1,4 +1,4 @@
-//! `strait repair`: the commands that skip, repeat or delete records of a topic's copy.
+//! `strait repair`: the commands that accept losses, and that skip, repeat or delete records of a topic's copy.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -7,8 +7,9 @@ use super::Shared;
 use super::choice::FlowChoice;
 use super::chosen_topic::{ChosenTopic, Partitions, Topic};
 use super::effect::{missing_partition, read_partitions, wait_topic};
+use super::filter::STOPPED_AT_LOSS;
 use super::remote_topics::Deletion;
-use crate::command::daemon::answers::configuration::ChangedPartitions;
+use crate::command::daemon::answers::configuration::{AcceptedLosses, ChangedPartitions};
 use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, WaitArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, time_text};
@@ -24,6 +25,19 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
+    /// Accept the losses and differences that are open in a topic, so that they no longer count as problems. Partitions that have stopped
+    /// at a loss continue.
+    Accept {
+        #[command(flatten)]
+        of: Topic,
+        #[command(flatten)]
+        only: Partitions,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        wait: WaitArguments,
+    },
     /// Skip records, so that they are never copied. By default, skip the one record that blocks the partition.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
@@ -103,6 +117,9 @@ const MOVED: Columns = Columns {
     table: &["topic", "partition", "from_offset", "to_offset", "copied_again", "skipped"],
 };
 
+const ACCEPTED: Columns =
+    Columns::few(&["topic", "partition", "reason", "first_offset", "last_offset", "resumes"]);
+
 pub(crate) fn run(Arguments { shared, action }: &Arguments) -> Result<(), Failure> {
     action.run(&shared.daemon, shared.output)
 }
@@ -110,6 +127,14 @@ pub(crate) fn run(Arguments { shared, action }: &Arguments) -> Result<(), Failur
 impl Action {
     fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
         match self {
+            Self::Accept { of, only, yes, wait } => {
+                let of = of.choose(daemon)?;
+                let resumed = of.accept(daemon, output, &Value::Object(only.body()), *yes)?;
+                if resumed.is_empty() {
+                    return Ok(());
+                }
+                wait_topic(daemon, wait, of.partitions(&resumed), |state| !STOPPED_AT_LOSS.contains(&state))
+            }
             Self::Recopy { of, yes } => {
                 let of = of.choose(daemon)?;
                 Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.recopy(output, &of.topic)
@@ -150,6 +175,33 @@ impl Action {
 }
 
 impl ChosenTopic<'_> {
+    /// Returns the partitions that resume.
+    fn accept(
+        &self,
+        daemon: &DaemonArguments,
+        output: Output,
+        body: &Value,
+        yes: bool,
+    ) -> Result<Vec<i32>, Failure> {
+        let Self { flow, topic, .. } = self;
+        let call = |is_dry| {
+            let answer = self.call(daemon, "accept", body, is_dry)?;
+            let AcceptedLosses { accepted } = parse(&answer)?;
+            if accepted.is_empty() {
+                let message = format!(
+                    "{flow} has no such open loss in {topic}; `strait status {flow} losses` lists its losses"
+                );
+                return Err(Failure::known(Cause::NotFound, message));
+            }
+            Ok((answer, accepted))
+        };
+        let planned = || Ok((&ACCEPTED, rows_of(&call(true)?.0, "accepted", &ACCEPTED)));
+        self.change.confirmed(yes, &format!("accept these losses of {topic} in {flow}"), &planned)?;
+        let (answer, accepted) = call(false)?;
+        show(output, &answer, "accepted", &ACCEPTED)?;
+        Ok(accepted.iter().filter(|one| one.resumes).filter_map(|one| one.partition).collect())
+    }
+
     /// Only a refused record can be skipped without its offset: any other one could still be copied.
     fn check_refused(&self, daemon: &DaemonArguments, partition: i32) -> Result<(), Failure> {
         let found = read_partitions(daemon, &self.flow, &self.topic)?;

@@ -24,7 +24,7 @@ pub(in crate::command) enum Section {
     Lag,
     /// Whether the offsets of each consumer group are synced, or why not.
     Groups,
-    /// Source offsets that were not copied, with the reason.
+    /// Offsets that were not copied or that differ at the target, with the reason.
     Losses,
     /// Whether clients could move now, and how to fix failed checks. Exits with 3 if they could not.
     Readiness,

@@ -43,7 +43,16 @@ const FLOW_COLUMNS: Columns = Columns {
     table: &["id", "state", "lag_records", "lag_seconds", "last_error"],
 };
 const PARTITION_COLUMNS: Columns = Columns {
-    all: &["topic", "partition", "remote_topic", "state", "position", "detail"],
+    all: &[
+        "topic",
+        "partition",
+        "remote_topic",
+        "state",
+        "position",
+        "detail",
+        "compared_until",
+        "compared_at_ms",
+    ],
     table: &["topic", "partition", "state", "position", "detail"],
 };
 const LAG_COLUMNS: Columns = Columns {
@@ -51,7 +60,7 @@ const LAG_COLUMNS: Columns = Columns {
     table: &["topic", "partition", "source_end", "lag_records", "lag_seconds"],
 };
 const LOSS_COLUMNS: Columns =
-    Columns::few(&["topic", "partition", "first_offset", "last_offset", "at_ms", "reason"]);
+    Columns::few(&["topic", "partition", "first_offset", "last_offset", "at_ms", "reason", "is_open"]);
 const TOPIC_COLUMNS: Columns = Columns {
     all: &["topic", "remote_topic", "state", "partition_count", "running", "lag_records", "reason"],
     table: &["topic", "state", "partition_count", "lag_records", "reason"],
@@ -113,7 +122,7 @@ pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &
             (topics::merged(answer.body), "topics", &TOPIC_COLUMNS)
         }
         List::Lag(filter) => (filter.read(daemon, flow)?, "partitions", &LAG_COLUMNS),
-        List::Losses => (read("ledger")?, "ledger", &LOSS_COLUMNS),
+        List::Losses => (with_differences(read("ledger")?, output), "ledger", &LOSS_COLUMNS),
         List::Groups => (read("groups")?, "groups", &GROUP_COLUMNS),
         List::Acls => (read("acls")?, "acls", &ACL_COLUMNS),
         List::TopicConfigs => (read("configs")?, "configs", &CONFIG_COLUMNS),
@@ -151,6 +160,16 @@ pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &
         topics::tell_not_copied(flow, &parse(&read("topics")?)?);
     }
     Ok(())
+}
+
+/// A table lists the audit's differences below the entries of the ledger, and leaves out the entries that are no losses.
+fn with_differences(mut answer: Value, output: Output) -> Value {
+    let differences = answer["differences"].as_array().filter(|_| !output.is_whole()).cloned();
+    if let Some((ledger, differences)) = answer["ledger"].as_array_mut().zip(differences) {
+        ledger.retain(|entry| entry["reason"] != "superseded");
+        ledger.extend(differences);
+    }
+    answer
 }
 
 /// Shows people which paused flows have failed over, and what to do next. Programs read this in the field `inactive`.

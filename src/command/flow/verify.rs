@@ -249,7 +249,9 @@ fn summary(answer: &Verification) -> String {
     };
     let lost = match answer.by_partition.iter().map(|partition| partition.known_losses).sum::<u64>() {
         0 => String::new(),
-        count => format!("; the target lacks {count} records that `strait status losses` lists"),
+        count => format!(
+            "; the target lacks {count} records whose loss is accepted, as `strait status losses` shows"
+        ),
     };
     format!(
         "verification {id} is {state}: {records} records compared, {differences} differ; {compared} of {partitions} partitions were \

@@ -27,9 +27,6 @@ pub struct ActiveProducer {
     pub last_timestamp: i64,
     /// First offset of its open transaction.
     pub transaction_start_offset: Option<i64>,
-    /// Whether its last write is a transaction marker. A marker sets `last_timestamp` too, although the coordinator can write it long after
-    /// the producer has gone.
-    pub ends_with_marker: bool,
 }
 
 impl Cluster {
@@ -81,13 +78,11 @@ fn read_producers(response: DescribeProducersResponse) -> PartitionResults<Vec<A
 }
 
 fn active_producer(state: &ProducerState) -> ActiveProducer {
-    let has_marker = state.coordinator_epoch >= 0 && state.current_txn_start_offset < 0;
     ActiveProducer {
         producer_id: state.producer_id,
         producer_epoch: state.producer_epoch,
         last_sequence: state.last_sequence,
         last_timestamp: state.last_timestamp,
         transaction_start_offset: Some(state.current_txn_start_offset).filter(|offset| *offset >= 0),
-        ends_with_marker: has_marker || state.last_sequence < 0,
     }
 }

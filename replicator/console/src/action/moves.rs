@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use strait_health::{Action as Step, NextStep};
 
 use super::field::{Field, Kind};
-use super::{Action, Risk, flow};
+use super::{Action, Risk, flow, topic};
 use crate::pair::{Extent, Pair};
 
 /// None if the step only shows something.
@@ -19,6 +19,7 @@ pub(crate) fn of_step(pair: &Pair<'_>, step: &NextStep) -> Option<Action> {
         (Step::Reverse, _) => copy_back(of_operation(&step.flow, "reverse", "Copy back", "")),
         (Step::Approve, _) => approve(pair, &step.flow),
         (Step::Resume, _) => flow::resume(&step.flow),
+        (Step::Accept, _) => topic::accept(&step.flow, step.topic.as_deref()?),
         _ => return None,
     };
     Some(Action { id: format!("next-{}", pair.id), is_next_step: true, ..action })

@@ -85,6 +85,11 @@ fn repair(flow: &str, topic: &str, name: &str, verb: &str, effect: &str) -> Acti
     Action { fields: vec![Field::reason(true)], risk: Risk::Loss, ..action }
 }
 
+pub(crate) fn accept(flow: &str, topic: &str) -> Action {
+    let effect = "The topic's losses and differences no longer count as problems, and partitions that have stopped at a loss continue.";
+    Action { risk: Risk::Records, ..repair(flow, topic, "accept", "Accept the loss", effect) }
+}
+
 pub(crate) fn prune(flow: &str, topic: &str) -> Action {
     repair(
         flow,

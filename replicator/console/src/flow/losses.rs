@@ -36,7 +36,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
             @if details.losses.is_empty() {
                 p class="empty" { "The ledger of this flow lists no losses." }
             } @else {
-                p { "Source offsets that will never be copied, the newest first." }
+                p { "Offsets that were not copied or that differ at the target, the newest first." }
                 (listed.filter(path, query, "Topics"))
                 @if listed.rows.is_empty() { p class="empty" { "No losses." } } @else {
                     (table("Losses", COLUMNS, listed.rows.iter().map(|loss| row(details, loss)), None))
@@ -54,6 +54,7 @@ fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Markup; 5] {
         html! { a href=(topic_link(details.flow.id, loss.topic)) { (name(loss.topic)) } " " (loss.partition) },
         html! {
             (badge(loss.reason))
+            @if loss.is_open { p class="note" { "Nobody has accepted it yet." } }
             @match &loss.skipped_by {
                 Some((caller, reason)) => p class="note" { "Skipped by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
                 None if loss.reason == "skipped" => p class="note" { "The audit log does not say by whom." },

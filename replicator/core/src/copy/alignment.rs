@@ -21,7 +21,8 @@ pub struct Alignment {
     pub padded: Option<(i64, i64)>,
     /// The records that have another offset at the target, oldest first.
     pub late: Vec<LateRange>,
-    /// The last offset that holds a copy of a later record, until the target's log cleaner has removed that copy.
+    /// The last offset of a compacted topic that holds a filler, until the target's log cleaner has removed it. Strait 0.4 wrote
+    /// copies of the next record instead.
     pub last_copy: Option<i64>,
     /// Set from a jump of the position until the target's end has shown what was written beyond the position that was left.
     pub left_position: Option<LeftPosition>,

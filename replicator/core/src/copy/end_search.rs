@@ -1,9 +1,7 @@
 //! Finds what a remote partition holds of ours beyond a position: from the leader's producer state, or else from the log.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
-use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, marker_in};
+use strait_wire::batch::{BatchError, Entry, closed_batches};
 
 use super::identity::{Identities, Identity};
 use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
@@ -31,8 +29,6 @@ pub struct EndQuestion {
     pub needs_batches: bool,
     /// Whether the caller must also ask for the log's start and for the leader's log end, and pass them to [`EndSearch::on_extent`].
     pub needs_extent: bool,
-    /// The offset before `from` should hold a copy, but this instance has not seen it acknowledged.
-    pub follows_unseen_copy: bool,
 }
 
 /// One search for the end of a remote partition. The caller asks the leader for the log's end and *then* for its producers, so that a
@@ -57,11 +53,7 @@ pub struct EndSearch<'a> {
     own_markers: Option<i64>,
     from: i64,
     used_serials: Vec<u16>,
-    /// By producer id: the offset behind the last record of each open transaction of the flow.
-    open_ends: BTreeMap<i64, i64>,
-    committed_end: i64,
     foreign_end: i64,
-    ends_with_marker: bool,
 }
 
 impl<'a> EndSearch<'a> {
@@ -72,9 +64,7 @@ impl<'a> EndSearch<'a> {
         log_end: i64,
         producers: impl IntoIterator<Item = (i64, i32)>,
     ) -> Self {
-        let mut producers = producers.into_iter().peekable();
-        let remembers_any = producers.peek().is_some();
-        let ours = Vec::from_iter(producers.filter_map(|(producer_id, last_sequence)| {
+        let ours = Vec::from_iter(producers.into_iter().filter_map(|(producer_id, last_sequence)| {
             Some((identities.origin_of(producer_id)?, Identity::serial_of(producer_id), last_sequence))
         }));
         // An id of another serial number may have outlasted the newest one. A retired id has no sequence.
@@ -85,12 +75,6 @@ impl<'a> EndSearch<'a> {
         let is_forgotten =
             identities.producer_ids().any(|(origin, _)| remembered.iter().all(|(known, _)| known != origin));
         let reads_log = question.needs_batches || is_forgotten && question.needs_sequences;
-        // The producer of a log's last record expires last, so the leader has forgotten it for another reason.
-        let doubts_last_offset = question.follows_unseen_copy
-            && !question.needs_batches
-            && question.from == log_end
-            && remembers_any
-            && remembered.is_empty();
         Self {
             identities,
             log_end,
@@ -98,21 +82,14 @@ impl<'a> EndSearch<'a> {
             found: Sequences::default(),
             batches: question.needs_batches.then(Vec::new),
             is_forgotten,
-            next_offset: if doubts_last_offset {
-                Some(log_end - 1)
-            } else {
-                reads_log.then_some(question.from)
-            },
+            next_offset: reads_log.then_some(question.from),
             searched_bytes: 0,
             empty_responses: 0,
             extent: None,
             own_markers: question.needs_batches.then_some(0),
             from: question.from,
             used_serials: ours.iter().map(|(_, serial, _)| *serial).collect(),
-            open_ends: BTreeMap::new(),
-            committed_end: 0,
             foreign_end: 0,
-            ends_with_marker: false,
         }
     }
 
@@ -148,23 +125,16 @@ impl<'a> EndSearch<'a> {
             };
             let header = batch.header();
             next = next.max(header.next_offset());
-            self.ends_with_marker |= header.attributes.is_control() && header.next_offset() == self.log_end;
-            // A cluster that has lost its metadata gives a transactional producer's id to an application.
-            let is_in_own_transaction = header.attributes.is_transactional()
-                && self.identities.has_transactions_as(header.producer_id);
             if header.next_offset() > asked && !self.identities.writes_records_as(header.producer_id) {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
-                if !header.attributes.is_control() && !is_in_own_transaction {
+                if !header.attributes.is_control() {
                     self.foreign_end = header.next_offset();
                 }
             } else if header.attributes.is_control() && header.base_offset == self.from {
                 // It may have been written after a loss, in the place of a copy.
                 self.own_markers = self.own_markers.map(|count| count + 1);
-            }
-            if is_in_own_transaction {
-                self.follow_commits(&batch)?;
             }
             if let Some(origin) = self.identities.origin_of(header.producer_id)
                 && let Some(base_sequence) = Sequence::new(header.base_sequence)
@@ -179,18 +149,6 @@ impl<'a> EndSearch<'a> {
         self.next_offset = Some(next);
         self.empty_responses = if next > asked { 0 } else { self.empty_responses + 1 };
         if self.empty_responses < MOST_EMPTY_RESPONSES { Ok(()) } else { Err(not_returned(asked)) }
-    }
-
-    fn follow_commits(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
-        let header = batch.header();
-        if !header.attributes.is_control() {
-            self.open_ends.insert(header.producer_id, header.next_offset());
-        } else if let Some(end) = self.open_ends.remove(&header.producer_id)
-            && is_commit(batch)?
-        {
-            self.committed_end = self.committed_end.max(end);
-        }
-        Ok(())
     }
 
     /// The fetch was out of range, and the log begins at this offset: retention deletes old records soon after they were copied.
@@ -228,22 +186,15 @@ impl<'a> EndSearch<'a> {
             log_end: self.log_end,
             batches: self.batches,
             extent,
-            committed_end: self.committed_end,
             foreign_end: self.foreign_end,
-            ends_with_marker: self.ends_with_marker,
             used_serials: self.used_serials,
             has_retired: false,
         }
     }
 }
 
-/// Nothing says how the transaction of a marker ended if compaction has emptied it.
-fn is_commit(marker: &ClosedBatch) -> Result<bool, BatchError> {
-    Ok(marker_in(marker)?.is_some_and(|marker| marker.kind == ControlKind::Commit))
-}
-
 /// A fetch below the log's end has returned no batch. A broker answers so when its read from tiered storage times out.
-pub(super) fn not_returned(base_offset: i64) -> BatchError {
+fn not_returned(base_offset: i64) -> BatchError {
     BatchError::InvalidRecord { base_offset, index: 0, what: "the broker returned no data for it" }
 }
 
@@ -262,7 +213,6 @@ mod tests {
         needs_sequences: true,
         needs_batches: false,
         needs_extent: false,
-        follows_unseen_copy: false,
     };
 
     fn one_record(producer_id: i64, base_sequence: i32, offset: i64) -> Bytes {

@@ -17,8 +17,8 @@ const NO_PRODUCER: BatchProducer = BatchProducer { producer_id: -1, is_transacti
 /// What a response means for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchAnswer {
-    /// Its records, if it has any, are taken in from `offset` on. `is_current` is false if another response has overtaken it.
-    Records { offset: i64, is_current: bool },
+    /// It goes to [`PartitionReplicator::admit_response`]. `is_current` is false if another response has overtaken it.
+    Records { is_current: bool },
     /// The source's log does not continue ours. The caller asks where it begins and ends, for
     /// [`LossRules::on_rejected_fetch`](super::LossRules::on_rejected_fetch).
     Rejected(Option<EpochEnd>),
@@ -34,7 +34,7 @@ impl FetchAnswer {
         let Some(offset) = wanted.filter(|offset| *offset >= asked) else { return Self::Outdated };
         let (epoch, end_offset) = (data.diverging_epoch.epoch, data.diverging_epoch.end_offset);
         match ErrorCode(data.error_code) {
-            ErrorCode::NONE if epoch < 0 => Self::Records { offset, is_current: offset == asked },
+            ErrorCode::NONE if epoch < 0 => Self::Records { is_current: offset == asked },
             _ if offset != asked => Self::Outdated,
             ErrorCode::NONE => Self::Rejected(Some(EpochEnd { epoch, end_offset })),
             ErrorCode::OFFSET_OUT_OF_RANGE => Self::Rejected(None),
@@ -93,7 +93,7 @@ pub enum IntakeError {
     /// Another flow brings the next records to the remote topic. This has the [conflict](super::Feed::conflict).
     #[error("{0}")]
     SecondPath(String),
-    /// The flow that writes to the source deletes these when it has finished padding.
+    /// The flow that writes to the source is padding it, or has not reached the end of a hole.
     #[error("the source has fillers from offset {offset} on")]
     Fillers { offset: i64 },
     /// The caller enters the range into the ledger, clears the position's [`EmptiedTarget`], and fetches again.
@@ -154,6 +154,11 @@ impl Intake<'_> {
                 Err(error) => read = Err(error.into()),
             }
         }
+        let closed = entries.iter().filter_map(|(entry, _)| match entry {
+            Entry::Closed(batch) => Some(batch),
+            Entry::Legacy(_) => None,
+        });
+        replicator.note_batches(fetch_offset, closed);
         rewriter.begin_fetch(AbortedTransactions::of(data));
         let of_topic = *rewriter.rules();
         if let Some(bytes) = self.largest_batch.filter(|bytes| *bytes < of_topic.target_max_message_bytes) {
@@ -211,7 +216,9 @@ impl Intake<'_> {
     fn obstacle(&self, entry: &Entry, verdict: Verdict, rules: &RewriteRules) -> Option<IntakeError> {
         match (self.admissions.of(verdict.origin()?), entry) {
             (Some(Err(conflict)), _) => Some(IntakeError::SecondPath(conflict.clone())),
-            (_, Entry::Closed(batch)) if is_filler_batch(batch, rules.decompression_limit) => {
+            (_, Entry::Closed(batch))
+                if is_filler_batch(batch, self.source_end, rules.decompression_limit) =>
+            {
                 Some(IntakeError::Fillers { offset: batch.header().base_offset })
             }
             _ => None,
@@ -267,7 +274,7 @@ fn prepare(
     rewritten
 }
 
-fn entries_of(data: &PartitionData) -> BatchIter {
+pub(super) fn entries_of(data: &PartitionData) -> BatchIter {
     closed_batches(data.records.clone().unwrap_or_default().into_bytes())
 }
 
@@ -301,8 +308,8 @@ mod tests {
         };
         let (none, out_of_range) = (ErrorCode::NONE, ErrorCode::OFFSET_OUT_OF_RANGE);
         for (code, epoch, wanted, expected) in [
-            (none, -1, Some(10), FetchAnswer::Records { offset: 10, is_current: true }),
-            (none, -1, Some(15), FetchAnswer::Records { offset: 15, is_current: false }),
+            (none, -1, Some(10), FetchAnswer::Records { is_current: true }),
+            (none, -1, Some(15), FetchAnswer::Records { is_current: false }),
             (none, -1, Some(5), FetchAnswer::Outdated),
             (none, -1, None, FetchAnswer::Outdated),
             (none, 2, Some(10), FetchAnswer::Rejected(Some(EpochEnd { epoch: 2, end_offset: 7 }))),

@@ -1,7 +1,5 @@
 //! The producer ids under which batches are written: one producer id for each cluster that records come from first.
 
-use std::collections::BTreeSet;
-
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// No cluster allocates producer ids with more bits.
@@ -35,11 +33,6 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Whether a producer id is one under which Strait writes markers.
-    pub fn is_of_markers(producer_id: i64) -> bool {
-        producer_id >> MARKER_BIT == 1
-    }
-
     /// Whether a producer id is one that a flow has [set apart](Self::set_apart).
     pub fn is_set_apart(producer_id: i64) -> bool {
         producer_id >> ALLOCATED_BITS > 0
@@ -87,14 +80,12 @@ impl Identity {
 #[derive(Clone, Debug, Default)]
 pub struct Identities {
     by_origin: Vec<Option<Identity>>,
-    /// Every producer id under which some shard of the flow wrote transactions in an earlier release.
-    earlier_transactional: BTreeSet<i64>,
 }
 
 impl Identities {
     /// Of a flow that writes what its source cluster's producers wrote.
     pub fn new(source: Identity) -> Self {
-        Self { by_origin: vec![Some(source)], ..Self::default() }
+        Self { by_origin: vec![Some(source)] }
     }
 
     pub fn of(&self, origin: Origin) -> Option<Identity> {
@@ -122,15 +113,6 @@ impl Identities {
     /// broker remember an expired producer again, and it would then accept only sequence 0 from it.
     pub fn of_markers(&self) -> Option<Identity> {
         self.of(Origin::SOURCE).map(Identity::for_markers)
-    }
-
-    pub(super) fn add_earlier_transactional(&mut self, producer_id: i64) {
-        self.earlier_transactional.insert(producer_id);
-    }
-
-    /// Whether the flow has written transactions under this producer id.
-    pub(super) fn has_transactions_as(&self, producer_id: i64) -> bool {
-        self.earlier_transactional.contains(&producer_id)
     }
 
     /// The origin that writes under a producer id.

@@ -7,6 +7,10 @@ use crate::rewrite::LeftOut;
 use crate::state_record::{Key, Value};
 use crate::topic_partition::TopicPartition;
 
+/// The reason of a range that a move leaves out because its keys have newer values. That is no loss, but the flow treats such a range like
+/// a refused one.
+pub const SUPERSEDED: &str = "superseded";
+
 /// One entry of the ledger. An offset of -1 stands for an end of the range that is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Loss {
@@ -35,7 +39,24 @@ impl Loss {
             partition: of.partition,
             first_offset: self.first_offset,
         };
-        (key, Value::Loss { reason: self.reason.to_string(), last_offset: self.last_offset, at_ms })
+        let (reason, last_offset) = (self.reason.to_string(), self.last_offset);
+        (key, Value::Loss { reason, last_offset, at_ms, is_accepted: false })
+    }
+
+    /// The same record for a loss that a person has chosen or accepted.
+    pub fn accepted((key, mut value): (Key, Value)) -> (Key, Value) {
+        if let Value::Loss { is_accepted, .. } = &mut value {
+            *is_accepted = true;
+        }
+        (key, value)
+    }
+
+    /// The same record for a range that is [`SUPERSEDED`].
+    pub fn superseded((key, mut value): (Key, Value)) -> (Key, Value) {
+        if let Value::Loss { reason, .. } = &mut value {
+            SUPERSEDED.clone_into(reason);
+        }
+        Self::accepted((key, value))
     }
 }
 
@@ -47,6 +68,7 @@ pub struct StoredLoss {
     /// The first and the last offset.
     pub range: (i64, i64),
     pub at_ms: i64,
+    pub is_accepted: bool,
 }
 
 impl StoredLoss {
@@ -54,7 +76,7 @@ impl StoredLoss {
     pub fn of(record: (&Key, &Value), source_id: &str) -> Option<Self> {
         let (
             Key::Loss { source_cluster_id, topic, partition, first_offset, .. },
-            Value::Loss { reason, last_offset, at_ms },
+            Value::Loss { reason, last_offset, at_ms, is_accepted },
         ) = record
         else {
             return None;
@@ -64,6 +86,7 @@ impl StoredLoss {
             reason: reason.clone(),
             range: (*first_offset, *last_offset),
             at_ms: *at_ms,
+            is_accepted: *is_accepted,
         })
     }
 }
@@ -76,20 +99,13 @@ impl PartitionLedger {
     /// The ledger of each partition that has entries. No decision depends on an entry whose reason is not the name of a state.
     pub fn restore(stored: &[StoredLoss]) -> BTreeMap<TopicPartition, Self> {
         let mut ledgers: BTreeMap<TopicPartition, Self> = BTreeMap::new();
-        for StoredLoss { name, reason, range, at_ms } in stored {
-            if let Ok(reason) = reason.parse() {
+        for StoredLoss { name, reason, range, at_ms, .. } in stored {
+            if let Some(reason) = reason.parse().ok().or((reason == SUPERSEDED).then_some(StateName::Refused))
+            {
                 ledgers.entry(name.clone()).or_default().add(Loss::new(reason, *range), *at_ms);
             }
         }
         ledgers
-    }
-
-    /// Changes a range in which records *may* be missing so that its entry replaces none of these. It begins earlier if it can, and
-    /// otherwise behind the offsets that have entries of their own.
-    pub fn without_replacing(&self, (first, last): (i64, i64)) -> (i64, i64) {
-        let mut candidates = (0..=first).rev().chain(first + 1..i64::MAX);
-        let free = candidates.find(|offset| !self.0.contains_key(offset)).unwrap_or(first);
-        (free, last.max(free))
     }
 
     /// What a partition's rewriter leaves out when it begins: records that the target refused are not tried again.
@@ -133,15 +149,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_of_possible_losses_replaces_no_entry() {
-        let mut ledger = PartitionLedger::default();
-        for offset in [0, 1, 20, 21] {
-            ledger.add(Loss::new(StateName::Refused, (offset, offset)), 0);
-        }
-        for (range, expected) in
-            [((10, 30), (10, 30)), ((21, 30), (19, 30)), ((0, 30), (2, 30)), ((1, 1), (2, 2))]
-        {
-            assert_eq!(ledger.without_replacing(range), expected);
-        }
+    fn only_a_new_entry_waits_to_be_accepted() {
+        let new =
+            Loss::new(StateName::Refused, (5, 6)).record("a--b", "id", &TopicPartition::new("orders", 0), 7);
+        let of_earlier_release =
+            [&[0, 0, 4, 7][..], b"refused", &6_i64.to_be_bytes(), &7_i64.to_be_bytes()].concat();
+        let accepted = Loss::accepted(new.clone()).1;
+        assert_ne!(new.1, accepted);
+        assert_eq!(Value::decode(new.1.encode()), Ok(new.1));
+        assert_eq!(Value::decode(of_earlier_release), Ok(accepted));
+    }
+
+    #[test]
+    fn superseded_values_are_left_out_and_wait_for_nobody() {
+        let name = TopicPartition::new("prices", 0);
+        let (key, value) =
+            Loss::superseded(Loss::new(StateName::Refused, (5, 6)).record("a--b", "id", &name, 7));
+        let stored = StoredLoss::of((&key, &value), "id").expect("an entry");
+        assert_eq!((stored.reason.as_str(), stored.is_accepted), (SUPERSEDED, true));
+        assert_eq!(Vec::from_iter(PartitionLedger::restore(&[stored])[&name].refused()), [(5, 6)]);
     }
 }

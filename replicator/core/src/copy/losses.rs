@@ -1,7 +1,7 @@
 //! How a partition reacts when records are lost or refused: the `on_*` policies of a flow.
 
 use super::ledger::{Loss, PartitionLedger};
-use super::partition::PartitionReplicator;
+use super::partition::{PartitionReplicator, TargetRead};
 use super::position::{TargetEnd, Truncation, TruncationKind};
 use super::state::{PartitionState, Side};
 use super::state_name::StateName;
@@ -31,6 +31,47 @@ pub struct Policies {
     pub on_truncated: LossPolicy,
     pub on_diverged: LossPolicy,
     pub on_refused: RefusalPolicy,
+}
+
+/// A person has accepted the loss at which a partition had stopped. The partition finds a truncation again when it resumes, and must
+/// then pass that one, but no later one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AcceptedStop {
+    source_offset: i64,
+    /// Records that the target has lost are copied again. If that fails, the loss is not the one that was accepted.
+    pub covers_ledger_entries: bool,
+}
+
+impl AcceptedStop {
+    /// `None` unless the partition has stopped because of a policy.
+    pub fn of(replicator: &PartitionReplicator) -> Option<Self> {
+        let position = replicator.position();
+        let covers_ledger_entries = match replicator.state() {
+            _ if replicator.is_held() => return None,
+            PartitionState::Truncated { side: Side::Target, .. } => false,
+            PartitionState::RetentionGap { .. }
+            | PartitionState::Recreated { .. }
+            | PartitionState::Truncated { .. } => true,
+            PartitionState::Diverged { .. } if position.noticed_loss.at_source.is_some() => true,
+            _ => return None,
+        };
+        Some(Self { source_offset: position.source_offset, covers_ledger_entries })
+    }
+
+    /// Whether the partition has copied nothing since.
+    pub fn applies_to(self, replicator: &PartitionReplicator) -> bool {
+        replicator.position().source_offset <= self.source_offset
+    }
+
+    /// Whether the partition has passed the loss with this action.
+    pub fn ends_with(action: &LossAction) -> bool {
+        matches!(action, LossAction::Record(_) | LossAction::ReportCopiedAgain { .. })
+    }
+
+    /// The policies that apply until then.
+    pub fn policies(configured: Policies) -> Policies {
+        Policies { on_truncated: LossPolicy::Continue, on_diverged: LossPolicy::Continue, ..configured }
+    }
 }
 
 /// The source's answer to a fetch whose last leader epoch does not reach the fetch offset in its log.
@@ -63,8 +104,8 @@ pub enum LossAction {
     /// Write the records to the dead-letter topic if asked to, then the entry to the state topic, then call
     /// [`LossRules::on_set_aside`]. The partition stays stopped if any of that fails.
     SetAside { loss: Loss, to_dead_letter_topic: bool, cause: String },
-    /// Read the target's record at this offset for [`PartitionReplicator::on_target_record`].
-    ReadTargetRecord { offset: i64, generation: u64 },
+    /// Fetch from the remote partition, for [`PartitionReplicator::on_target_read`].
+    ReadTarget(TargetRead),
     /// Tell the operator that the partition has stopped, and why.
     ReportStop(&'static str),
     /// Warn that up to so many records may reach the target twice.
@@ -81,7 +122,7 @@ pub enum LossAction {
 /// Each method takes an event, changes the partition, and returns what the caller must do. Every source offset that the partition
 /// passes over without copying it is in a [`LossAction::Record`] or [`LossAction::SetAside`], and the entry reaches the state topic
 /// before the position that is beyond it. A crash in between therefore meets the same loss again and never hides it. With a policy of
-/// `stop` the partition stops instead, and continues when the policy is changed or an operator resets it.
+/// `stop` the partition stops instead, and continues when the policy is changed, or an operator accepts the loss or resets it.
 pub struct LossRules<'a> {
     pub replicator: &'a mut PartitionReplicator,
     /// The ranges that the partition's rewriter drops.
@@ -97,8 +138,8 @@ impl LossRules<'_> {
         if self.replicator.take_must_store() {
             return vec![LossAction::StorePosition];
         }
-        if let Some(offset) = self.replicator.poll_comparison() {
-            return vec![LossAction::ReadTargetRecord { offset, generation: self.replicator.generation() }];
+        if let Some(read) = self.replicator.poll_target_read() {
+            return vec![LossAction::ReadTarget(read)];
         }
         self.replicator.due_truncation().map(|due| self.on_drained(due)).unwrap_or_default()
     }
@@ -106,33 +147,20 @@ impl LossRules<'_> {
     /// The source rejected a fetch: retention has overtaken the partition, or the log was truncated.
     pub fn on_rejected_fetch(&mut self, rejected: RejectedFetch) -> Vec<LossAction> {
         let RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch } = rejected;
-        if self.replicator.is_probing_epoch() {
-            // A probe has no leader epoch, so an answer about one belongs to an earlier fetch.
-            if epoch_end.is_none() {
-                self.replicator.on_probe_rejected();
-            }
-            return Vec::new();
-        }
-        let (fetched_epoch, compared_epoch) =
-            (self.replicator.fetched_epoch(), self.replicator.compared_epoch(leader_epoch));
-        // After a truncation, the accepting epoch stays until the position moves, so that a restart finds the truncation again.
+        let fetched_epoch = self.replicator.fetched_epoch();
         let (offset, leader_epoch, kind) = match epoch_end {
-            // The epoch of the last leader may have had no records, in which case its followers have never learned it.
-            Some(end) if end.end_offset >= fetch_offset && fetched_epoch < 0 => {
-                self.replicator.set_accepting_epoch(-1);
-                return Vec::new();
-            }
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
             Some(end) if end.end_offset >= fetch_offset => {
                 let kind = TruncationKind::ReplacedEarlier;
-                self.replicator.on_missing_epoch(
-                    Truncation { offset: fetch_offset, leader_epoch: end.epoch, kind },
-                    log_start,
-                );
+                self.replicator.on_missing_epoch(Truncation {
+                    offset: fetch_offset,
+                    leader_epoch: end.epoch,
+                    kind,
+                });
                 return Vec::new();
             }
             // The source never had our last epoch, which may have begun before its own earlier one ended (KIP-279).
-            Some(end) if log_end > end.end_offset && end.epoch < compared_epoch => {
+            Some(end) if log_end > end.end_offset && end.epoch < fetched_epoch => {
                 (end.end_offset, end.epoch, TruncationKind::ReplacedEarlier)
             }
             Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
@@ -229,7 +257,7 @@ impl LossRules<'_> {
         if !matches!(self.replicator.state(), PartitionState::Truncated { side: Side::Target, .. }) {
             return Vec::new();
         }
-        if self.policies.on_truncated == LossPolicy::Stop {
+        if self.policies.on_truncated == LossPolicy::Stop && !self.replicator.has_only_lost_end(end) {
             let report = LossAction::ReportStop("the target lost records that were already copied");
             return vec![report, LossAction::StorePosition];
         }
@@ -328,7 +356,14 @@ impl LossRules<'_> {
     pub fn on_set_aside(&mut self, loss: Loss) -> Vec<LossAction> {
         self.left_out.add(loss.first_offset, loss.last_offset);
         self.replicator.resume_without_refused(self.now_ms);
-        Vec::new()
+        // The later records get lower sequences than they have in a late request.
+        if !self.replicator.redirect() {
+            return Vec::new();
+        }
+        if !self.replicator.state().is_stopped() {
+            self.replicator.resume(self.now_ms);
+        }
+        vec![LossAction::StorePosition]
     }
 
     /// The policies have changed. A partition that has stopped for a loss that they now accept continues.
@@ -344,6 +379,12 @@ impl LossRules<'_> {
         if policy == LossPolicy::Stop {
             return Vec::new();
         }
+        self.replicator.resume(self.now_ms);
+        vec![LossAction::StorePosition]
+    }
+
+    /// An operator has accepted the loss at which the partition has stopped. See [`AcceptedStop`].
+    pub fn accept(&mut self) -> Vec<LossAction> {
         self.replicator.resume(self.now_ms);
         vec![LossAction::StorePosition]
     }

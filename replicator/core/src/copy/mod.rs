@@ -66,19 +66,21 @@ pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of, has_records_of_replaced
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
-pub use ledger::{Loss, PartitionLedger, StoredLoss};
-pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
+pub use ledger::{Loss, PartitionLedger, SUPERSEDED, StoredLoss};
+pub use losses::{
+    AcceptedStop, EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch,
+};
 pub use partition::{
-    Abilities, AtTarget, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch,
-    marker_epoch,
+    Abilities, LARGE_HOLE, LARGE_LEADING_HOLE, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRead,
+    filled_batch, filler_batch, is_hole_filler, marker_epoch,
 };
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
     Progress, RefusedRecord, RequestRoom, Settings, UnansweredRequests, Wants, WriteRules, old_after_ms,
 };
 pub use position::{
-    Beyond, EmptiedTarget, Layout, LogExtent, NoticedLoss, Position, Sequence, Sequences, TargetEnd,
-    WrittenBatch, beyond,
+    Beyond, EmptiedTarget, Fingerprint, Layout, LogExtent, NoticedLoss, Position, Sequence, Sequences,
+    TargetEnd, TargetFingerprint, WrittenBatch, beyond,
 };
 pub(crate) use position::{Truncation, TruncationKind};
 pub use provenance::{

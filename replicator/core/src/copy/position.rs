@@ -2,6 +2,8 @@
 
 // A remote partition that has lost its own records.
 mod emptied;
+// The last record before the position, on both sides.
+mod fingerprint;
 // The source offsets of the records beyond the position.
 mod layout;
 // A loss at which the partition has stopped.
@@ -17,6 +19,8 @@ use strait_wire::ids::Uuid;
 use super::alignment::Alignment;
 use super::identity::Origin;
 pub use emptied::EmptiedTarget;
+pub(super) use fingerprint::intact_records;
+pub use fingerprint::{Fingerprint, TargetFingerprint};
 pub use layout::Layout;
 pub use noticed_loss::NoticedLoss;
 pub(crate) use noticed_loss::{Truncation, TruncationKind};
@@ -104,9 +108,9 @@ pub struct Position {
     pub remote_topic: Option<Arc<str>>,
     /// Leader epoch of the last batch before `source_offset`, -1 when it is not known.
     pub leader_epoch: i32,
-    /// Stands in for an unknown `leader_epoch`: a source offset, and the epoch of the last leader that has accepted a fetch from there. No
-    /// batch before that offset has a later epoch.
-    pub accepted_fetch: Option<(i64, i32)>,
+    /// `None` until the log was read, as after a move or a reset.
+    pub fingerprint: Option<Fingerprint>,
+    pub target_fingerprint: Option<TargetFingerprint>,
     /// Next source offset to copy.
     pub source_offset: i64,
     /// What the next batch is stamped with. Sequences continue when the producer ids change.
@@ -121,6 +125,8 @@ pub struct Position {
     pub producer_serial: u16,
     /// A request under these ids got no response, and nothing keeps it from arriving yet.
     pub has_late_requests: bool,
+    /// The partition was reset or has left records out since, so that request may hold other records than those that come next.
+    pub is_redirected: bool,
     /// If there is one, all records beyond the position have the source offsets that it gives.
     pub layout: Option<Layout>,
     /// The source has, or may have, lost records that were copied, so the remote partition may hold their only copy.
@@ -140,7 +146,8 @@ impl Position {
             source_topic_id,
             remote_topic: None,
             leader_epoch: -1,
-            accepted_fetch: None,
+            fingerprint: None,
+            target_fingerprint: None,
             source_offset: offset,
             sequences: Sequences::beginning_at(0),
             sequence_shift: Sequence::from_offset(offset),
@@ -148,6 +155,7 @@ impl Position {
             target_offset: 0,
             producer_serial: 0,
             has_late_requests: false,
+            is_redirected: false,
             layout: None,
             outlives_source: false,
             noticed_loss: NoticedLoss::default(),
@@ -167,11 +175,6 @@ impl Position {
     /// Whether the position says nothing about this remote topic, because the flow copied to another one then.
     pub fn is_of_other_topic(&self, remote_topic: &str) -> bool {
         self.remote_topic.as_deref().is_some_and(|stored| stored != remote_topic)
-    }
-
-    /// The epoch of the last leader that has accepted a fetch from this offset, if it is known.
-    pub(super) fn accepting_epoch(&self, source_offset: i64) -> Option<i32> {
-        self.accepted_fetch.filter(|(offset, _)| *offset == source_offset).map(|(_, epoch)| epoch)
     }
 
     /// No record was ever left out or written under another producer id, so sequences count source offsets.
@@ -201,13 +204,8 @@ pub struct TargetEnd {
     pub batches: Option<Vec<WrittenBatch>>,
     /// Only for a partition that keeps its offsets, or whose last look at the end was inconclusive.
     pub extent: Option<LogExtent>,
-    /// The offset behind the last record that the search has found in a committed transaction of the flow, or 0. Only
-    /// earlier releases wrote these.
-    pub committed_end: i64,
     /// The offset behind the last record of another writer that the search has found, or 0.
     pub foreign_end: i64,
-    /// The search has read the log's last offset, and found a transaction marker.
-    pub ends_with_marker: bool,
     /// The serial numbers of the flow's producer ids that the leader remembers, whether they are retired or not.
     pub used_serials: Vec<u16>,
     /// The producer ids were retired as the question asked, and all in-sync replicas had the markers before the end was read.

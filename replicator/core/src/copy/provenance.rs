@@ -139,11 +139,6 @@ impl FlowProducers {
             return;
         }
         for published in published_at(target, &self.route.target_cluster_id) {
-            if published.is_transactional
-                && published.flow.parse::<Shard>().is_ok_and(|shard| shard.flow == self.route.flow)
-            {
-                self.identities.add_earlier_transactional(published.identity.producer_id);
-            }
             if published.is_transactional || published.flow != self.route.flow {
                 continue;
             }

@@ -7,6 +7,11 @@ use super::slot::PartitionSlot;
 use crate::offset_map::SealedChunk;
 use crate::state_record::{Key, Value};
 
+/// A publication opens batches of so many bytes to hash their last records. Further positions are stored with their batches' headers alone.
+const MOST_OPENED_BYTES: usize = 2 << 20;
+/// Opening a smaller batch costs about as much.
+const LEAST_OPENED_BYTES: usize = 4 << 10;
+
 /// The position of a partition, with the chunks of its offset map that must be stored before it.
 #[derive(Clone, Debug)]
 pub struct PositionToStore {
@@ -208,9 +213,13 @@ fn changed_positions(
     indexes: impl Iterator<Item = usize>,
     partitions: &mut [impl PartitionSlot],
 ) -> Vec<PositionToStore> {
+    let mut opened = 0;
     let changed = indexes.filter_map(|index| {
         let slot = Some(&mut partitions[index]).filter(|slot| !slot.awaits_refill())?;
-        let (position, chunks) = slot.replicator_mut()?.take_changed_position()?;
+        let replicator = slot.replicator_mut()?;
+        let settled = replicator.settle_fingerprint(opened < MOST_OPENED_BYTES);
+        opened += settled.map_or(0, |size| size.max(LEAST_OPENED_BYTES));
+        let (position, chunks) = replicator.take_changed_position()?;
         Some(PositionToStore { index, position, chunks })
     });
     changed.collect()

@@ -106,7 +106,7 @@ impl Landing {
         }
     }
 
-    /// With equal offsets, copies of the next record fill the holes of a compacted topic up to `last_hole`. How many of them a group
+    /// With equal offsets, fillers take the holes of a compacted topic up to `last_hole`. How many of them a group
     /// reads depends on the cleaner.
     pub fn before_filled_holes(self, last_hole: Option<i64>) -> Self {
         match self {

@@ -13,6 +13,8 @@ mod chunk;
 mod merging;
 // The bytes of the open part.
 mod open_part;
+// What an audit needs to know of a map.
+mod outline;
 // The runs of the open part.
 mod runs;
 // Places of chunks.
@@ -20,6 +22,7 @@ mod sealed;
 
 pub use chunk::{Chunk, ChunkError};
 pub use open_part::OpenPartError;
+pub use outline::MapOutline;
 pub use sealed::{ChunkPlace, NOT_STORED, SealedChunk, StoredChunk};
 
 use crate::offsets::{Downstream, Offset, Upstream};

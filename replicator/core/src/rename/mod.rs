@@ -127,7 +127,8 @@ impl ReplicationPolicy {
     pub fn is_cycle(&self, topic: &str, target_alias: &str) -> bool {
         let mut topic = topic;
         while let Some(source) = self.topic_source(topic) {
-            if source == target_alias {
+            // An empty alias names no cluster.
+            if source == target_alias && !source.is_empty() {
                 return true;
             }
             match self.upstream_topic(topic) {
@@ -156,7 +157,8 @@ impl ReplicationPolicy {
 
     /// MirrorMaker 2's liveness topic, at any hop.
     pub fn is_heartbeats_topic(&self, topic: &str) -> bool {
-        self.original_topic(topic) == HEARTBEATS_TOPIC
+        // With an empty separator, every letter looks like an alias.
+        topic == HEARTBEATS_TOPIC || self.original_topic(topic) == HEARTBEATS_TOPIC
     }
 
     /// MirrorMaker 2's topic of translated group offsets.

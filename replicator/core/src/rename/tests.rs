@@ -62,6 +62,8 @@ fn identity_keeps_names_but_for_heartbeats() {
     assert_eq!(policy.topic_source("b.heartbeats"), Some("b"));
     assert_eq!(policy.upstream_topic("b.heartbeats"), Some("heartbeats"));
     assert!(policy.is_heartbeats_topic("c.b.heartbeats"));
+    assert!(default_policy("").is_heartbeats_topic("heartbeats"));
+    assert!(!identity_of("").is_cycle("orders", ""));
     assert!(!policy.is_cycle("orders", "b"));
     assert!(policy.is_cycle("orders", "a"));
 }

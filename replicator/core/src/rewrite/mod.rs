@@ -22,6 +22,8 @@ pub(crate) use reencode::Encoding;
 pub use reencode::without_append_time;
 pub use schema_ids::{SchemaIds, SchemaParts};
 
+use crate::copy::{Identity, is_hole_filler};
+
 /// Whose time a record of a LogAppendTime topic keeps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timestamps {
@@ -41,6 +43,8 @@ pub struct RewriteRules {
     pub is_limit_assumed: bool,
     /// The remote topic stamps its own time.
     pub target_log_append_time: bool,
+    /// Another flow may have filled the holes of the source topic.
+    pub source_is_compacted: bool,
     /// Records of aborted transactions are left out.
     pub read_committed: bool,
     /// What one opened batch may need.
@@ -59,6 +63,7 @@ impl Default for RewriteRules {
             target_max_message_bytes: 1_048_588,
             is_limit_assumed: false,
             target_log_append_time: false,
+            source_is_compacted: false,
             read_committed: true,
             decompression_limit: DecompressionLimit(256 << 20),
             timestamps: Timestamps::Source,
@@ -210,7 +215,8 @@ impl Rewriter {
             && header.base_offset >= position
             && batch.size() <= self.rules.target_max_message_bytes
             && header.attributes.compression().is_ok()
-            && !self.left_out.touches(header.base_offset, header.last_offset());
+            && !self.left_out.touches(header.base_offset, header.last_offset())
+            && !self.has_hole_fillers(batch);
         if !passes {
             return Way::Open;
         }
@@ -221,6 +227,13 @@ impl Rewriter {
             Timestamps::Source => Way::Open,
             Timestamps::Producer => Way::PassWithoutAppendTime,
         }
+    }
+
+    fn has_hole_fillers(&self, batch: &ClosedBatch) -> bool {
+        self.rules.source_is_compacted
+            && Identity::is_set_apart(batch.header().producer_id)
+            && open(batch, self.rules.decompression_limit)
+                .is_ok_and(|records| records.iter().any(is_hole_filler))
     }
 
     fn reopen(
@@ -242,7 +255,12 @@ impl Rewriter {
             }
             Timestamps::Producer | Timestamps::Source => batch,
         };
-        let records = open(batch, self.rules.decompression_limit).map_err(unreadable)?;
+        let mut records = open(batch, self.rules.decompression_limit).map_err(unreadable)?;
+        records.retain(|record| !is_hole_filler(record));
+        if records.is_empty() {
+            out.push(skipped(batch, position, SkipReason::Empty));
+            return Ok(());
+        }
         let encoding =
             Encoding::new(&self.rules, &self.left_out, (codec, batch.size()), header.partition_leader_epoch);
         self.editor.encode(&encoding, records, base_offset..next, position, out)

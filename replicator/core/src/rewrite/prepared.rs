@@ -133,7 +133,7 @@ impl Prepared {
     }
 
     /// Whether both may become one batch. Batches of different origins keep their producer ids apart. Those of different leader epochs
-    /// stay apart too, because a truncation of the source is looked for where an epoch begins.
+    /// stay apart too, because a position has the epoch of the last batch before it.
     pub(crate) fn may_join(&self, other: &Self) -> bool {
         (self.origin, self.leader_epoch) == (other.origin, other.leader_epoch)
     }

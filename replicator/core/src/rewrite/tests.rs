@@ -196,6 +196,22 @@ fn a_plain_batch_passes_closed() {
 }
 
 #[test]
+fn the_fillers_of_another_flow_are_holes() {
+    let producer_id = Identity { producer_id: 3, producer_epoch: 0 }.set_apart("west").producer_id;
+    let record = Record { offset: 2, timestamp: 5, key: None, value: Some("2".into()), headers: Vec::new() };
+    for (records, expected) in [(vec![record], vec![2]), (vec![], vec![])] {
+        let batch = crate::copy::filled_batch(&records, 0..5, 5, Compression::None.into()).expect("a batch");
+        let stamped = batch.with_producer(producer_id, 0, 0);
+        let batch = ClosedBatch::new([stamped.head, stamped.payload].concat().into()).expect("a batch");
+        let (mut rewriter, mut out) =
+            (Rewriter::new(RewriteRules { source_is_compacted: true, ..rules() }), Vec::new());
+        rewriter.rewrite(Entry::Closed(batch), 0, &mut out).expect("rewritten");
+        assert_eq!((out.len(), source_offsets(&out[0]), out[0].source_next), (1, expected, 5));
+        assert!(matches!(out[0].kind, PreparedKind::Data { .. } | PreparedKind::Skipped(SkipReason::Empty)));
+    }
+}
+
+#[test]
 fn what_holds_nothing_to_copy_is_skipped() {
     let table = [
         (marker(7, 9, COMMIT), 0, SkipReason::Control, (7, 8)),

@@ -29,7 +29,7 @@ pub use value::Value;
 
 /// The version of keys, and of values that did not change since the first.
 pub const VERSION: i16 = 0;
-/// The version of positions and owners. A daemon that does not know it stops at the first claim on a shard, before it can misread a position.
+/// The version of positions, owners and losses. A daemon that does not know it stops at the first claim on a shard, before it can misread a position.
 const NEWEST_VERSION: i16 = 2;
 /// The version of records that a reader can do without: if it does not know their kind, it takes them for another writer's.
 const OPTIONAL_VERSION: i16 = LAST_VERSION_OF_STRAIT + 1;

@@ -8,7 +8,8 @@ use strait_wire::ids::Uuid;
 use super::StateRecordError;
 use super::codec::{Reader, Writer};
 use crate::copy::{
-    Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, TargetFingerprint,
+    Truncation, TruncationKind,
 };
 
 /// The index of each is its code.
@@ -36,11 +37,13 @@ pub struct StoredPosition {
     pub map: Bytes,
     /// `None` if it is unknown.
     pub remote_topic: Option<Arc<str>>,
-    pub accepted_fetch: Option<(i64, i32)>,
+    pub fingerprint: Option<Box<Fingerprint>>,
+    pub target_fingerprint: Option<TargetFingerprint>,
     pub sequence_shift: i32,
     pub filter_hash: i32,
     pub producer_serial: u16,
     pub has_late_requests: bool,
+    pub is_redirected: bool,
     /// Empty if there is none.
     pub layout: Bytes,
     pub outlives_source: bool,
@@ -64,14 +67,25 @@ impl StoredPosition {
         }
         out.bytes(&self.map);
         out.option(self.remote_topic.as_deref(), Writer::string);
-        out.option(self.accepted_fetch, |out, (offset, leader_epoch)| {
-            out.i64(offset);
-            out.i32(leader_epoch);
+        out.option(self.fingerprint.as_deref(), |out, batch| {
+            out.i64(batch.first_offset);
+            out.i64(batch.last_offset);
+            out.i32(batch.crc.cast_signed());
+            out.option(batch.max_timestamp, Writer::i64);
+            out.option(batch.record, |out, (offset, hash)| {
+                out.i64(offset);
+                out.i32(hash.cast_signed());
+            });
+        });
+        out.option(self.target_fingerprint, |out, record| {
+            out.i64(record.offset);
+            out.option(record.producer_id, Writer::i64);
         });
         out.i32(self.sequence_shift);
         out.i32(self.filter_hash);
         out.i16(self.producer_serial.cast_signed());
         out.bool(self.has_late_requests);
+        out.bool(self.is_redirected);
         out.bytes(&self.layout);
         out.bool(self.outlives_source);
         write_loss(out, self.noticed_loss);
@@ -96,11 +110,23 @@ impl StoredPosition {
             sequences: input.list(|input| Ok((input.string()?, input.i32()?)))?,
             map: Bytes::copy_from_slice(input.bytes()?),
             remote_topic: input.option(|input| Ok(input.str()?.into()))?,
-            accepted_fetch: input.option(|input| Ok((input.i64()?, input.i32()?)))?,
+            fingerprint: input.option(|input| {
+                Ok(Box::new(Fingerprint {
+                    first_offset: input.i64()?,
+                    last_offset: input.i64()?,
+                    crc: input.i32()?.cast_unsigned(),
+                    max_timestamp: input.option(Reader::i64)?,
+                    record: input.option(|input| Ok((input.i64()?, input.i32()?.cast_unsigned())))?,
+                }))
+            })?,
+            target_fingerprint: input.option(|input| {
+                Ok(TargetFingerprint { offset: input.i64()?, producer_id: input.option(Reader::i64)? })
+            })?,
             sequence_shift: input.i32()?,
             filter_hash: input.i32()?,
             producer_serial: input.i16()?.cast_unsigned(),
             has_late_requests: input.bool()?,
+            is_redirected: input.bool()?,
             layout: Bytes::copy_from_slice(input.bytes()?),
             outlives_source: input.bool()?,
             noticed_loss: read_loss(input)?,

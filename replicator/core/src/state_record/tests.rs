@@ -8,7 +8,8 @@ use strait_wire::ids::Uuid;
 use super::*;
 use crate::acl_plan::{AclOrigin, Operation, Permission, TopicAcl, TopicPattern};
 use crate::copy::{
-    Alignment, EmptiedTarget, LateRange, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, TargetFingerprint,
+    Truncation, TruncationKind,
 };
 use crate::principal_plan::{ClientQuota, EntityName, Principal, QuotaEntity, ScramMechanism, ScramUser};
 use crate::topic_origin::ClusterTopic;
@@ -27,11 +28,19 @@ fn position_value() -> Value {
         sequences: vec![("c1".to_owned(), 255)],
         map: Bytes::from_static(&[0xab, 0xcd]),
         remote_topic: Some("t".into()),
-        accepted_fetch: Some((256, 8)),
+        fingerprint: Some(Box::new(Fingerprint {
+            first_offset: 254,
+            last_offset: 255,
+            crc: 8,
+            max_timestamp: Some(9),
+            record: Some((255, 10)),
+        })),
+        target_fingerprint: Some(TargetFingerprint { offset: 11, producer_id: Some(12) }),
         sequence_shift: 1,
         filter_hash: 2,
         producer_serial: 258,
         has_late_requests: true,
+        is_redirected: false,
         layout: Bytes::from_static(&[0xef]),
         outlives_source: true,
         noticed_loss: NoticedLoss {
@@ -197,8 +206,11 @@ fn values_have_golden_bytes() {
                 + "000000ff"
                 + "02abcd"
                 + "010174"
-                + "01000000000000010000000008"
-                + "000000010000000201020101ef01"
+                + "0100000000000000fe00000000000000ff00000008"
+                + "010000000000000009"
+                + "0100000000000000ff0000000a"
+                + "01000000000000000b01000000000000000c"
+                + "00000001000000020102010001ef01"
                 + "01000000000000000300"
                 + "0100000000000000040000000502"
                 + "010100000000000000060000000000000007"
@@ -209,8 +221,14 @@ fn values_have_golden_bytes() {
                 + "01000000000000000e0000000f",
         ),
         (
-            Value::Loss { reason: "recreated".to_owned(), last_offset: -1, at_ms: 5 },
-            "0000".to_owned() + "04" + "09" + "726563726561746564" + "ffffffffffffffff" + "0000000000000005",
+            Value::Loss { reason: "recreated".to_owned(), last_offset: -1, at_ms: 5, is_accepted: false },
+            "0002".to_owned()
+                + "04"
+                + "09"
+                + "726563726561746564"
+                + "ffffffffffffffff"
+                + "0000000000000005"
+                + "00",
         ),
         (
             Value::MapChunk { source_topic_id: Uuid([0x11; 16]), chunk: Bytes::from_static(&[1, 2]) },

@@ -32,6 +32,8 @@ pub enum Value {
         reason: String,
         last_offset: i64,
         at_ms: i64,
+        /// A person has chosen or accepted the loss. So it is with every entry that was stored before there was this field.
+        is_accepted: bool,
     },
     /// Of the map of a topic with this id.
     MapChunk {
@@ -62,12 +64,11 @@ impl Value {
     /// The bytes of the value.
     pub fn encode(&self) -> Bytes {
         let mut out = Writer::new(match self {
-            Self::Position(_) | Self::Owner { .. } => NEWEST_VERSION,
+            Self::Position(_) | Self::Owner { .. } | Self::Loss { .. } => NEWEST_VERSION,
             Self::RemoteTopic(_) | Self::Setting(_) | Self::CleanStop { .. } | Self::Feed(_) => {
                 OPTIONAL_VERSION
             }
             Self::Producer { .. }
-            | Self::Loss { .. }
             | Self::MapChunk { .. }
             | Self::Acl(_)
             | Self::Principal { .. }
@@ -89,11 +90,12 @@ impl Value {
                 out.string(instance);
                 out.i64(*generation);
             }
-            Self::Loss { reason, last_offset, at_ms } => {
+            Self::Loss { reason, last_offset, at_ms, is_accepted } => {
                 out.u8(KIND_LOSS);
                 out.string(reason);
                 out.i64(*last_offset);
                 out.i64(*at_ms);
+                out.bool(*is_accepted);
             }
             Self::MapChunk { source_topic_id, chunk } => {
                 out.u8(KIND_MAP_CHUNK);
@@ -138,7 +140,7 @@ impl Value {
         let mut input = Reader::new(bytes.as_ref())?;
         let kind = input.u8()?;
         match kind {
-            KIND_POSITION | KIND_OWNER if input.version != OPTIONAL_VERSION => {}
+            KIND_POSITION | KIND_OWNER | KIND_LOSS if input.version != OPTIONAL_VERSION => {}
             kind if OPTIONAL_KINDS.contains(&kind) => input.only(OPTIONAL_VERSION)?,
             _ => input.only(VERSION)?,
         }
@@ -151,9 +153,12 @@ impl Value {
             KIND_POSITION if input.version < NEWEST_VERSION => Self::Position(earlier::position(&mut input)?),
             KIND_POSITION => Self::Position(StoredPosition::read(&mut input)?),
             KIND_OWNER => Self::Owner { instance: input.string()?, generation: input.i64()? },
-            KIND_LOSS => {
-                Self::Loss { reason: input.string()?, last_offset: input.i64()?, at_ms: input.i64()? }
-            }
+            KIND_LOSS => Self::Loss {
+                reason: input.string()?,
+                last_offset: input.i64()?,
+                at_ms: input.i64()?,
+                is_accepted: input.version == VERSION || input.bool()?,
+            },
             KIND_MAP_CHUNK => Self::MapChunk {
                 source_topic_id: input.uuid()?,
                 chunk: Bytes::copy_from_slice(input.bytes()?),

@@ -10,7 +10,7 @@ use strait_failover::readiness::Readiness;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{
-    BrokerStatus, ClusterStatus, FlowStatus, GroupPartitionStatus, GroupStatus, PartitionStatus,
+    BrokerStatus, ClusterStatus, FlowStatus, GroupPartitionStatus, GroupStatus, LedgerEntry, PartitionStatus,
 };
 use strait_replicator_operations::control::DesiredFlow;
 
@@ -48,15 +48,6 @@ fn cluster(status: &ClusterStatus) -> Cluster<'_> {
 
 /// Without partitions, groups, configs, ACLs and whatever else only one page shows.
 pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDetails<'_> {
-    let losses = status.ledger().iter().map(|loss| Loss {
-        topic: &loss.topic,
-        partition: loss.partition,
-        reason: &loss.reason,
-        first_offset: loss.first_offset,
-        last_offset: loss.last_offset,
-        at_ms: loss.at_ms,
-        skipped_by: None,
-    });
     let not_copied = status.not_copied.iter().map(|topic| NotCopied {
         topic: &topic.topic,
         remote_topic: &topic.remote_topic,
@@ -69,7 +60,7 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
         groups_error: status.groups_error(),
-        losses: losses.collect(),
+        losses: status.ledger().iter().map(|entry| loss(entry, false)).collect(),
         events: std::mem::take(&mut history.events),
         is_synced_elsewhere: status.is_synced_elsewhere,
         configs_compared_at_ms: Some(status.configs.at_ms).filter(|at_ms| *at_ms > 0),
@@ -77,6 +68,11 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
         flow: flow(status, history),
         ..FlowDetails::default()
     }
+}
+
+pub(super) fn loss(entry: &LedgerEntry, is_open: bool) -> Loss<'_> {
+    let LedgerEntry { ref topic, partition, ref reason, first_offset, last_offset, at_ms } = *entry;
+    Loss { topic, partition, reason, first_offset, last_offset, at_ms, is_open, skipped_by: None }
 }
 
 /// Those of one topic, or of all.

@@ -138,7 +138,7 @@ fn collect_same_offsets(flow: &FlowStatus, families: &mut Families) {
         "Offsets that must still be filled at the target before records can keep their source offsets.";
     families.add("strait_padding_offsets", help, Kind::Gauge, &[id], padding as f64);
     let with_copies = partitions.clone().filter(|(_, offsets)| offsets.has_copies).count();
-    let help = "Compacted partitions in which offset gaps are filled with duplicate records that the target's log cleaner has not removed yet.";
+    let help = "Compacted partitions in which offset gaps are filled with tombstones that the target's log cleaner has not removed yet.";
     families.add("strait_partitions_with_copies", help, Kind::Gauge, &[id], with_copies as f64);
     for (partition, offsets) in partitions {
         let (Some(oldest), Some(newest)) = (offsets.shifted.first(), offsets.shifted.last()) else {

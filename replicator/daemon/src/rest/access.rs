@@ -29,7 +29,9 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Role {
         ) => Role::Operator,
         (_, "/v1/config:reset") => Role::Admin,
         // How a flow or a topic runs.
-        (&Method::POST, _) if ["pause", "resume", "restart", "limit", "reset", "skip"].contains(&action) => {
+        (&Method::POST, _)
+            if ["pause", "resume", "restart", "limit", "reset", "skip", "accept"].contains(&action) =>
+        {
             Role::Operator
         }
         // At which side clients work.
@@ -72,6 +74,7 @@ mod tests {
             ("POST /v1/flows/{flow}/verifications/{verification}/pause", Role::Operator),
             ("POST /v1/flows/{flow}/pause", Role::Operator),
             ("POST /v1/flows/{flow}/topics/{topic}/skip", Role::Operator),
+            ("POST /v1/flows/{flow}/topics/{topic}/accept", Role::Operator),
             ("POST /v1/flows/{flow}/failover", Role::Operator),
             ("POST /v1/flows/{flow}/operation/abort", Role::Operator),
             ("PUT /connectors/{name}/stop", Role::Operator),

@@ -1,5 +1,7 @@
 //! Topics and partitions added, removed, paused, limited, reset, and rid of records that can't be copied.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::extract::{Path, State};
 use serde::{Deserialize, Serialize};
@@ -10,6 +12,7 @@ use strait_replicator_operations::control::{
     Change, Control, Edit, How, PartitionChange, PartitionEdit, ResetTo,
 };
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::verification::Accepted;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -26,6 +29,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         .routes(routes!(limit_topic))
         .routes(routes!(reset_topic))
         .routes(routes!(skip_records))
+        .routes(routes!(accept_losses))
 }
 
 /// Partitions of a topic.
@@ -302,4 +306,45 @@ async fn skip_records(
     }
     let place = (topic.as_str(), Some(&[skip.partition][..]));
     edit_partitions(&control, &flow, place, PartitionEdit::Skip(range), asked).await
+}
+
+/// The losses that were accepted.
+#[derive(Debug, Serialize, ToSchema)]
+struct AcceptedLosses {
+    /// Empty if nothing was open.
+    accepted: Vec<Accepted>,
+}
+
+/// Accepts the open losses and differences of a topic
+///
+/// They stay listed, but no longer count as problems or hold up a planned move. A partition that has stopped at a loss continues, and
+/// stops again at the next one.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/topics/{topic}/accept", tag = "topics", params(ChangeQuery),
+    security(("token" = ["operator"])),
+    request_body = Partitions,
+    responses(
+        (status = 200, description = "What was accepted.", body = AcceptedLosses),
+        (status = 502, description = "The target can't store the change."),
+    )
+)]
+async fn accept_losses(
+    State(status): State<DaemonStatus>,
+    State(failover): State<Failover>,
+    Path((flow, topic)): Path<(String, String)>,
+    Asked(how): Asked,
+    Json(Partitions { partitions }): Json<Partitions>,
+) -> Result<Json<AcceptedLosses>, Problem> {
+    let reports = failover.readiness.other_workers(&flow).unwrap_or_default().facts;
+    let mut stops = BTreeMap::from_iter(
+        reports.iter().flat_map(|(_, shards, _)| shards.acceptable_stops(&topic)).cloned(),
+    );
+    let own = find(&status, &flow)?
+        .partitions
+        .into_iter()
+        .filter(|one| one.topic == topic && one.awaits_acceptance);
+    stops.extend(own.map(|one| (one.partition, one.state.to_string())));
+    let place = (topic.as_str(), non_empty(partitions.as_deref())?);
+    let accepted = failover.verifications.audits.losses.accept(&flow, place, stops, &how).await;
+    accepted.map(|accepted| Json(AcceptedLosses { accepted })).map_err(|error| unchanged(&error))
 }

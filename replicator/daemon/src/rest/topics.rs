@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{SUPERSEDED, StateName};
 use strait_replicator_flow::status::{
-    DaemonStatus, FlowState, LedgerEntry, MISSED_TOMBSTONES, PartitionStatus, TopicNotCopied, TopicState,
-    TopicStatus,
+    DaemonStatus, FlowState, MISSED_TOMBSTONES, PartitionStatus, TopicNotCopied, TopicState, TopicStatus,
 };
+use strait_replicator_operations::failover::verification::{ListedLoss, Verifications};
 use strum::VariantNames;
 use utoipa::openapi::schema::{Object, ObjectBuilder, Type};
 use utoipa::{IntoParams, ToSchema};
@@ -105,6 +105,7 @@ struct PartitionList {
     responses((status = 200, description = "Partitions, sorted by topic and number.", body = PartitionList))
 )]
 async fn list_partitions(
+    State(verifications): State<Verifications>,
     State(status): State<DaemonStatus>,
     Path(flow): Path<String>,
     Query(asked): Query<OfPartitions>,
@@ -117,7 +118,9 @@ async fn list_partitions(
             && is_asked(asked.state.as_deref(), one.state.as_str())
             && is_asked(asked.behind, one.lag_records != Some(0))
     });
-    let (partitions, next_page_token) = paging.page(partitions, |one| (one.topic.clone(), one.partition))?;
+    let (mut partitions, next_page_token) =
+        paging.page(partitions, |one| (one.topic.clone(), one.partition))?;
+    verifications.audits.show_progress(&flow.id, &mut partitions);
     Ok(Json(PartitionList { partitions, topics_listed_at_ms, next_page_token }))
 }
 
@@ -136,7 +139,7 @@ struct OfLedger {
 
 /// Most reasons are the name of the state in which a partition stops for them.
 fn loss_reason() -> Object {
-    let reasons = StateName::VARIANTS.iter().copied().chain([MISSED_TOMBSTONES]);
+    let reasons = StateName::VARIANTS.iter().copied().chain([MISSED_TOMBSTONES, SUPERSEDED]);
     let schema = ObjectBuilder::new().schema_type(Type::String).enum_values(Some(reasons));
     schema.description(Some("Only ranges that were lost for this reason.")).build()
 }
@@ -144,7 +147,10 @@ fn loss_reason() -> Object {
 /// Ranges of source offsets that were not copied.
 #[derive(Serialize, ToSchema)]
 struct Ledger {
-    ledger: Vec<LedgerEntry>,
+    ledger: Vec<ListedLoss>,
+    /// What the audit has found. The reasons are `missing_at_target`, `altered_at_target`, `not_compared` and `missed_tombstones` with offsets of the source, and
+    /// `written_at_target` and `kept_at_target` with offsets of the target. They are not paged: they come with the first page.
+    differences: Vec<ListedLoss>,
     /// For the next page; null on the last one.
     next_page_token: Option<String>,
 }
@@ -157,20 +163,25 @@ struct Ledger {
     responses((status = 200, description = "Ranges, the newest last.", body = Ledger))
 )]
 async fn list_ledger(
+    State(verifications): State<Verifications>,
     State(status): State<DaemonStatus>,
     Path(flow): Path<String>,
     Query(asked): Query<OfLedger>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<Ledger>, Problem> {
     let flow = find_summary(&status, &flow)?;
-    let ledger = flow.ledger().iter().filter(|one| {
+    let is_meant = |ListedLoss { entry: one, .. }: &ListedLoss| {
         is_asked(asked.topic.as_deref(), &one.topic)
             && is_asked(asked.partition, one.partition)
             && is_asked(asked.reason.as_deref(), &one.reason)
-    });
-    let key = |one: &LedgerEntry| {
+    };
+    let key = |ListedLoss { entry: one, .. }: &ListedLoss| {
         (one.at_ms, one.topic.clone(), one.partition, one.first_offset, one.last_offset, one.reason.clone())
     };
-    let (ledger, next_page_token) = paging.page(ledger.cloned(), key)?;
-    Ok(Json(Ledger { ledger, next_page_token }))
+    let losses = &verifications.audits.losses;
+    let (ledger, next_page_token) =
+        paging.page(losses.ledger(&flow.id, flow.ledger()).into_iter().filter(is_meant), key)?;
+    let differences =
+        losses.differences(&flow.id).into_iter().filter(|one| paging.is_first() && is_meant(one)).collect();
+    Ok(Json(Ledger { ledger, differences, next_page_token }))
 }

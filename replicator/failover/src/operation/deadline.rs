@@ -39,9 +39,7 @@ impl Deadline {
             {
                 (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
             }
-            Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => {
-                (limit, scale.apply(READING_LIMIT))
-            }
+            Step::CountUnsent | Step::SettleUnsent => (limit, scale.apply(READING_LIMIT)),
             // A flow that starts shows no progress until it has found the position of every partition.
             Step::RunFlow | Step::RunReverse => (scale.apply(limit), scale.apply(limit) + margin),
             _ => (limit, limit + margin),
@@ -68,7 +66,7 @@ mod tests {
             (Failover, Step::PauseFlow, 20_000, (20, 20)),
             (Promote, Step::Drain, 20_000, (60, 81)),
             (Promote, Step::RunReverse, 20_000, (120, 141)),
-            (Promote, Step::CompareRecords, 10, (60, 1_800)),
+            (Promote, Step::SettleUnsent, 10, (60, 1_800)),
         ] {
             let deadline = Deadline::of(
                 &Operation::new("east--west", kind, Options::default(), 0),

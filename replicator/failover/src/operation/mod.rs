@@ -137,7 +137,7 @@ impl Options {
 /// Makes the cluster that clients have left a copy of the active one, whatever it has lost or kept.
 const BRING_UP_TO_DATE: [Step; 4] = [Step::PauseFlow, Step::CloseSource, Step::CountUnsent, Step::RunReverse];
 /// Takes clients to a cluster that is up to date, and turns the copy round.
-const HAND_OVER: [Step; 11] = [
+const HAND_OVER: [Step; 10] = [
     Step::CloseSource,
     Step::AwaitQuietSource,
     Step::Drain,
@@ -148,7 +148,6 @@ const HAND_OVER: [Step; 11] = [
     Step::Compare,
     Step::PauseFlow,
     Step::RunReverse,
-    Step::CompareRecords,
 ];
 
 impl OperationKind {

@@ -109,7 +109,7 @@ pub enum Step {
     Compare,
     /// The same for the reverse flow.
     CompareBack,
-    /// Compares the last records of both sides. This can take long, so it comes after the copy in the other direction has begun.
+    /// Only the operations of earlier releases have it.
     CompareRecords,
     /// The flow stops, and nobody writes for it any longer.
     PauseFlow,

@@ -19,7 +19,7 @@ pub enum ResourceKind {
 
 impl ResourceKind {
     /// The operation that an application needs, both on this resource and on its topics.
-    fn operation(self) -> Operation {
+    pub(super) fn operation(self) -> Operation {
         match self {
             Self::Group => Operation::READ,
             Self::TransactionalId => Operation::WRITE,
@@ -44,6 +44,8 @@ pub struct ApplicationAcl {
 pub struct ClusterAcls {
     pub of_topics: BTreeSet<TopicAcl>,
     pub of_applications: BTreeSet<ApplicationAcl>,
+    /// The principals with the operations that they are allowed on the cluster itself.
+    pub of_cluster: BTreeSet<(String, Operation)>,
 }
 
 impl ClusterAcls {
@@ -205,7 +207,7 @@ impl Applications<'_> {
     }
 
     /// The principals that may do something with at least one of the flow's topics.
-    fn users<'s>(&self, source: &'s ClusterAcls, operation: Operation) -> BTreeSet<&'s str> {
+    pub(super) fn users<'s>(&self, source: &'s ClusterAcls, operation: Operation) -> BTreeSet<&'s str> {
         let has_topic = |pattern: &TopicPattern| match pattern.prefix() {
             Some(prefix) => {
                 self.topics.range::<&str, _>(prefix..).next().is_some_and(|topic| topic.starts_with(prefix))
@@ -251,6 +253,7 @@ mod tests {
         let acls = |acls: &[ApplicationAcl]| ClusterAcls {
             of_topics: ["User:app", "User:strait"].map(of_topic).into(),
             of_applications: acls.iter().cloned().collect(),
+            ..ClusterAcls::default()
         };
         let groups = TopicFilter::new(&[".*".to_owned()], &["local".to_owned()]).expect("patterns");
         let topics = BTreeSet::from(["audit", "orders"]);
@@ -308,8 +311,11 @@ mod tests {
                 operation: Operation::READ,
                 permission: Permission::Allow,
             };
-            let source =
-                ClusterAcls { of_topics: [of_topic].into(), of_applications: acls.iter().cloned().collect() };
+            let source = ClusterAcls {
+                of_topics: [of_topic].into(),
+                of_applications: acls.iter().cloned().collect(),
+                ..ClusterAcls::default()
+            };
             let groups = TopicFilter::new(&[".*".to_owned()], &[]).expect("patterns");
             Applications { topics: &["orders"].into(), groups: &groups, own_principal: None }
                 .acls_to_grant(&source)

@@ -6,6 +6,8 @@ mod applications;
 mod changes;
 // Topics that are open to everybody until a move gives them an ACL.
 mod first_acls;
+// Rights and logins that do not move.
+mod left_behind;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +18,7 @@ use strait_replicator_core::acl_plan::{
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
+pub use left_behind::Login;
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::selection::IdlePattern;
 
-use crate::permissions::MissingAcl;
+use crate::permissions::{Login, MissingAcl};
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
 use crate::way_back::WayBack;
@@ -30,6 +30,8 @@ pub struct Facts {
     pub unknown_configs: Vec<String>,
     /// Topics that should be copied and can't be, with the reason.
     pub not_copied: Vec<(String, String)>,
+    /// Topics that the patterns select, and that are left out only because a part of their names equals the target's alias.
+    pub mistaken_for_copies: Vec<String>,
     /// Which of the topics that the flow asks for the source has.
     pub selection: Known<SelectionFacts>,
     pub copy: CopyFacts,
@@ -40,12 +42,16 @@ pub struct Facts {
     /// Another instance syncs groups, ACLs, quotas and users, so `groups` and `synced` are empty here.
     pub is_synced_elsewhere: bool,
     pub access: AccessFacts,
+    /// The topics with losses or differences that nobody has accepted, each with the kind of the first.
+    pub open_losses: BTreeMap<String, String>,
+    /// The partitions in which the audit has yet to compare records that the flow has not copied itself.
+    pub uncompared_partitions: usize,
     pub verification: Option<VerificationSummary>,
     pub drill: Option<DrillResult>,
     /// The folders for logs at the target.
     pub disks: Known<Vec<Disk>>,
-    /// Who else wrote to remote topics.
-    pub other_writers: Known<Vec<OtherWriter>>,
+    /// Where the audit has found records of another producer that nobody has accepted: the topic, its partition, and the target's offset.
+    pub stray_records: Vec<(String, i32, i64)>,
     pub reverse: ReverseFlow,
     /// If clients work at the flow's target: what the operator can do next.
     pub next_step_if_inactive: Option<String>,
@@ -122,6 +128,10 @@ pub struct AccessFacts {
     pub still_open: Known<Option<String>>,
     /// Permissions for groups and transactional ids that the target lacks; `None` if the flow leaves ACLs to the user.
     pub missing_acls: Option<Known<Vec<MissingAcl>>>,
+    /// The other rights of applications that the target lacks, which no move grants.
+    pub rights_left_behind: Vec<String>,
+    /// The logins of applications that the target lacks.
+    pub missing_logins: Known<Vec<Login>>,
     /// The topics that have no ACL at the source, and whose copies a placeholder keeps closed.
     pub closed_copies: Vec<String>,
     /// The selected topics that an ACL of the source gives a producer, and that Strait may not describe there.
@@ -332,18 +342,6 @@ pub struct Disk {
     pub bytes: Option<(i64, i64)>,
     /// The broker can't use it.
     pub error: Option<String>,
-}
-
-#[derive(Clone, Debug)]
-pub struct OtherWriter {
-    pub remote_topic: String,
-    pub partition: i32,
-    /// Nothing for a producer without idempotence.
-    pub producer_id: Option<i64>,
-    /// By the time of its last record.
-    pub at_ms: i64,
-    /// The reverse flow, or a ring of flows, brings what it writes to the source.
-    pub is_copied_back: bool,
 }
 
 /// The flow that copies back after a promote or failover.

@@ -51,6 +51,8 @@ pub enum Check {
     Lag,
     /// No partition has stopped.
     Partitions,
+    /// No loss or difference waits to be accepted, and the records that Strait has not copied itself have been compared.
+    Losses,
     /// Each group's offsets are at the target, and nobody is in it there.
     Groups,
     /// ACLs, quotas and users are at the target.

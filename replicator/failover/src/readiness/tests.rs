@@ -78,6 +78,7 @@ fn well() -> Facts {
         }),
         unknown_configs: Vec::new(),
         not_copied: Vec::new(),
+        mistaken_for_copies: Vec::new(),
         selection: Ok(SelectionFacts { has_topics: true, ..SelectionFacts::default() }),
         schemas: None,
         is_synced_elsewhere: false,
@@ -86,6 +87,8 @@ fn well() -> Facts {
             closed_copies: Vec::new(),
             hidden_topics: Vec::new(),
             missing_acls: Some(Ok(Vec::new())),
+            rights_left_behind: Vec::new(),
+            missing_logins: Ok(Vec::new()),
             cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
@@ -122,6 +125,8 @@ fn well() -> Facts {
             synced: 4,
             missing: 0,
         }],
+        open_losses: Default::default(),
+        uncompared_partitions: 0,
         verification: Some(VerificationSummary {
             ended_at_ms: NOW_MS - DAY_MS,
             records: 1_000,
@@ -136,7 +141,7 @@ fn well() -> Facts {
             reasons: Vec::new(),
         }),
         disks: Ok(vec![disk(50)]),
-        other_writers: Ok(Vec::new()),
+        stray_records: Vec::new(),
         reverse: ReverseFlow { is_derived: true, way_back: WayBack::Inverse, lacks: Ok(Vec::new()) },
         next_step_if_inactive: None,
         gateway: None,
@@ -168,20 +173,10 @@ fn remote(facts: &mut Facts) -> &mut TargetTopic {
     topics.get_mut("east.orders").expect("the topic")
 }
 
-fn writer(minutes: i64) -> OtherWriter {
-    OtherWriter {
-        remote_topic: "east.orders".to_owned(),
-        partition: 0,
-        producer_id: Some(4_711),
-        at_ms: NOW_MS - minutes * 60_000,
-        is_copied_back: false,
-    }
-}
-
 #[test]
 fn a_flow_without_faults_is_ready() {
     let readiness = Readiness::of(&well());
-    assert_eq!(readiness.checks.len(), 16);
+    assert_eq!(readiness.checks.len(), 17);
     for result in &readiness.checks {
         assert_eq!((result.level, result.fix.as_str()), (Level::Ok, ""), "{result:?}");
         assert!(!result.found.is_empty(), "{result:?}");
@@ -302,7 +297,11 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             facts.copy.partitions[0].state = StateName::Refused;
             facts.copy.partitions[0].detail = "too large".to_owned();
         }),
-        (Check::Partitions, Failure, "is truncated", "on_truncated", |facts| {
+        (Check::Losses, Failure, "(retention_gap)", "`strait repair accept east--west orders`", |facts| {
+            facts.open_losses.insert("orders".to_owned(), "retention_gap".to_owned());
+        }),
+        (Check::Losses, Failure, "in 2 partitions", "wait", |facts| facts.uncompared_partitions = 2),
+        (Check::Partitions, Failure, "is truncated", "repair accept", |facts| {
             facts.copy.partitions[0].state = StateName::Truncated;
         }),
         (Check::Partitions, Failure, "is paused", "strait flow resume", |facts| {
@@ -344,6 +343,21 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.selection.as_mut().expect("known").missing_topics.push("ordres".to_owned());
             },
         ),
+        (Check::RemoteTopics, Failure, "sales.west.v1 is not copied", "topics_exclude", |facts| {
+            facts.mistaken_for_copies.push("sales.west.v1".to_owned());
+        }),
+        (
+            Check::Permissions,
+            Warning,
+            "west lacks the SCRAM users shop (SCRAM-SHA-512)",
+            "sync_scram_users",
+            |facts| {
+                facts.access.missing_logins = Ok(vec![("shop".to_owned(), 2)]);
+            },
+        ),
+        (Check::Permissions, Warning, "CREATE on the cluster for User:app", "grant them at west", |facts| {
+            facts.access.rights_left_behind.push("CREATE on the cluster for User:app".to_owned());
+        }),
         (Check::Groups, Warning, "another instance syncs the groups", "first shard", |facts| {
             (facts.is_synced_elsewhere, facts.groups.synced_at_ms) = (true, NOW_MS - DAY_MS);
         }),
@@ -516,10 +530,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::OtherWriters,
             Failure,
-            "producer id 4711 wrote to east.orders-0, 5 min 0 s ago",
+            "wrote to the copy of orders-0, from offset 7 on",
             "deny WRITE on remote topics",
             |facts| {
-                facts.other_writers = Ok(vec![writer(5)]);
+                facts.stray_records = vec![("orders".to_owned(), 0, 7)];
             },
         ),
         (
@@ -544,7 +558,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::SameOffsets, Failure, "still being padded", "padding_rate_limit", |facts| {
             keep_offsets(facts, Some(Alignment { is_padding: true, ..Alignment::default() }));
         }),
-        (Check::SameOffsets, Failure, "filled with duplicate records", "max.compaction.lag.ms", |facts| {
+        (Check::SameOffsets, Failure, "filled with Strait's tombstones", "max.compaction.lag.ms", |facts| {
             keep_offsets(facts, Some(Alignment { last_copy: Some(7), ..Alignment::default() }));
         }),
         (Check::Gateways, Failure, "use audit, which is not copied", "offsets = \"same\"", |facts| {
@@ -579,12 +593,6 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
         (Check::Gateways, Warning, "b is silent", "check that instance", |facts| {
             gateway(facts).silent_instances.push("b".to_owned())
-        }),
-        (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
-            facts.other_writers = Ok(vec![writer(60)]);
-        }),
-        (Check::OtherWriters, Warning, "producer id 4711", "both clusters", |facts| {
-            facts.other_writers = Ok(vec![OtherWriter { is_copied_back: true, ..writer(5) }]);
         }),
         (
             Check::ReverseFlow,

@@ -38,10 +38,11 @@ fn judge_of(check: Check) -> Judge {
         | Check::Lag
         | Check::Partitions
         | Check::Transactions
-        | Check::OtherWriters
         | Check::ReverseFlow
         | Check::SameOffsets => Judge::EveryShard,
         Check::SourceReachable
+        | Check::Losses
+        | Check::OtherWriters
         | Check::Verification
         | Check::Clocks
         | Check::Headroom

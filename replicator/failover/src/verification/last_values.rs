@@ -16,6 +16,9 @@ use super::unmatched::Known;
 /// Keys of one side in memory: about 6 MB.
 const MOST_KEYS: usize = 100_000;
 
+/// The last header of the records that the audit writes to the target. It is not compared.
+pub const REPAIR_HEADER: &str = "strait.repair";
+
 /// Some of the keys. A partition with too many is read several times, each time for others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeySlice {
@@ -42,6 +45,8 @@ struct Last {
     producer_id: i64,
     /// It has no value, so that compaction removes the key.
     is_removal: bool,
+    /// It has the [`REPAIR_HEADER`].
+    is_repair: bool,
 }
 
 /// The last records of keys at one side.
@@ -127,9 +132,13 @@ impl LastValues {
         let (mut found, mut undecided) = (Vec::new(), 0);
         for (key, ours) in &self.keys {
             let theirs = target.keys.get(key);
-            let is_new = ours.offset >= compacted.ends.0
-                || theirs.is_some_and(|theirs| theirs.offset >= compacted.ends.1);
-            if is_new {
+            // A repair is no copy, so it lies beyond the position until the next one. It must not have overtaken a new value of its key.
+            let is_repaired = theirs.is_some_and(|theirs| theirs.is_repair);
+            if ours.offset >= compacted.ends.0 {
+                undecided += u64::from(is_repaired && !ours.is_removal);
+                continue;
+            }
+            if !is_repaired && theirs.is_some_and(|theirs| theirs.offset >= compacted.ends.1) {
                 continue;
             }
             match theirs {
@@ -140,6 +149,7 @@ impl LastValues {
                     }
                     continue;
                 }
+                Some(theirs) if theirs.is_removal && ours.is_removal => {}
                 Some(theirs) => {
                     tally.add(At::Source, ours.time, 1, ours.value);
                     tally.add(At::Target, ours.time, 1, theirs.value);
@@ -156,6 +166,7 @@ impl LastValues {
                 }
             }
         }
+        let has_room = tally.kept_keys.len() < MOST_KEYS;
         let only_at_target = target.keys.iter().filter(|(key, theirs)| {
             !self.keys.contains_key(key)
                 && !theirs.is_removal
@@ -169,6 +180,10 @@ impl LastValues {
                 Some(true) if theirs.offset >= compacted.begins.1 && !self.returned.contains(key) => {
                     tally.add(At::Target, theirs.time, 1, theirs.value);
                     found.push((DifferenceKind::Extra, compacted.ends.0, theirs.offset));
+                    // Another writer's key may exist nowhere else.
+                    if has_room && compacted.is_copy(theirs) == Some(true) {
+                        tally.kept_keys.push(theirs.offset);
+                    }
                 }
                 Some(true) | None => undecided += 1,
             }
@@ -183,8 +198,12 @@ impl LastValues {
 
 fn last_of(view: &RecordView, producer_id: i64, time: i64, times: Times) -> Option<(u64, Last)> {
     let (mut hasher, mut key, mut parts, mut is_removal) = (DefaultHasher::new(), 0, 0, false);
+    let mut is_repair = false;
     let is_record = view.visit(|part| {
-        part.hash(&mut hasher);
+        is_repair |= parts >= 2 && parts % 2 == 0 && part == Some(REPAIR_HEADER.as_bytes());
+        if !is_repair {
+            part.hash(&mut hasher);
+        }
         match parts {
             0 => key = hasher.finish(),
             1 => is_removal = part.is_none(),
@@ -195,13 +214,14 @@ fn last_of(view: &RecordView, producer_id: i64, time: i64, times: Times) -> Opti
     if !times.are_ignored {
         time.hash(&mut hasher);
     }
-    is_record
-        .then(|| (key, Last { offset: view.offset, time, value: hasher.finish(), producer_id, is_removal }))
+    is_record.then(|| {
+        (key, Last { offset: view.offset, time, value: hasher.finish(), producer_id, is_removal, is_repair })
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use strait_wire::batch::{BatchBuilder, Compression, Stamp};
+    use strait_wire::batch::{BatchBuilder, Compression, Header, Stamp};
 
     use super::*;
 
@@ -297,6 +317,45 @@ mod tests {
         let undecided = source.compare(&target, &all(), &Known::default(), &mut tally);
         let extra = Vec::from_iter(tally.differences.named.iter().map(|one| one.target_offset));
         assert_eq!((extra, undecided), (vec![102], 1));
+    }
+
+    #[test]
+    fn only_keys_under_the_producer_id_of_the_flow_may_be_deleted() {
+        for (own, expected) in [(Stamp::NONE.producer_id, vec![101]), (7, vec![])] {
+            let (compacted, mut tally) =
+                (Compacted { own_producers: Some([own].into()), ..all() }, Tally::default());
+            let target = last_values(KeySlice::ALL, 100, &[(1, 1), (2, 1)]);
+            last_values(KeySlice::ALL, 0, &[(1, 1)]).compare(
+                &target,
+                &compacted,
+                &Known::default(),
+                &mut tally,
+            );
+            assert_eq!((tally.differences.records(), tally.kept_keys), (1, expected));
+        }
+    }
+
+    #[test]
+    fn a_repair_that_has_overtaken_a_new_value_is_a_difference() {
+        // The source's last value of the key, the source offset of the position, the value of the repair, and the result.
+        for (value, end, repair, differences, undecided) in
+            [(1, 1, 0, 1, 0), (1, 0, 0, 0, 1), (1, 1, 1, 0, 0), (0, 1, 0, 0, 0), (0, 0, 0, 0, 0)]
+        {
+            let mut builder = BatchBuilder::new(Compression::None, 7);
+            let header = Header { key: Bytes::from_static(REPAIR_HEADER.as_bytes()), value: None };
+            let (time, repair) = if repair > 0 { (7, Some(Bytes::from(vec![repair]))) } else { (9, None) };
+            builder.push(time, Some(&Bytes::from(vec![1])), repair.as_ref(), &[header]);
+            let mut target = last_values(KeySlice::ALL, 100, &[(1, value)]);
+            assert_eq!(target.add(&builder.finish(Stamp::NONE, 101).expect("a batch"), 0), Ok(true));
+            let (compacted, mut tally) = (Compacted { ends: (end, 101), ..all() }, Tally::default());
+            let source = last_values(KeySlice::ALL, 0, &[(1, value)]);
+            let left = source.compare(&target, &compacted, &Known::default(), &mut tally);
+            assert_eq!(
+                (tally.differences.records(), left),
+                (differences, undecided),
+                "{value} {end} {repair:?}"
+            );
+        }
     }
 
     #[test]

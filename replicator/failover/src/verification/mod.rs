@@ -2,14 +2,20 @@
 
 // Where two streams agree again.
 mod alignment;
+// What the audit looks at next.
+mod audit;
 // Counts and checksums by time.
 mod buckets;
 // Both logs of a partition beside each other.
 mod comparison;
 // Records that are not the same.
 mod difference;
+// What the audit has found.
+mod findings;
 // Compacted topics.
 mod last_values;
+// Tombstones that the flow may have missed.
+mod late_reads;
 // Records that are looked for anywhere in the other log.
 mod presence;
 // Verifications as they are kept and shown.
@@ -30,10 +36,13 @@ mod unmatched;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub use audit::{Deletions, Look, PartitionAudit};
 pub use buckets::{Bucket, Buckets};
 pub use comparison::{Comparison, End, Need, Rules};
 pub use difference::{Difference, DifferenceKind, Differences};
-pub use last_values::{Compacted, KeySlice, LastValues};
+pub use findings::{AuditFinding, AuditFindings, FindingKind, has_lasting_records};
+pub use last_values::{Compacted, KeySlice, LastValues, REPAIR_HEADER};
+pub use late_reads::{Began, Beginning, Compaction, LateRead};
 pub use presence::{Doubt, Presence, UsedRecords};
 pub use progress::{OffsetPair, PartitionProgress, PartitionVerification, Verification, VerificationState};
 pub use scope::{Scope, ScopeError};

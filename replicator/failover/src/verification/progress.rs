@@ -106,6 +106,9 @@ pub struct PartitionVerification {
     /// Parts of the partition that were asked for but could not be compared, each with its reason.
     #[serde(default)]
     pub not_compared: Vec<String>,
+    /// The first and the last of the source offsets that have records, but no place at the target.
+    #[serde(skip)]
+    pub not_found: Option<(i64, i64)>,
     /// Source offsets beyond the end of the copy.
     #[serde(default)]
     pub offsets_not_yet_copied: u64,

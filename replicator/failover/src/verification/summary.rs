@@ -36,6 +36,13 @@ struct TopicResult {
 }
 
 impl VerificationSummary {
+    /// A person accepts the differences of a topic. Returns whether it had any.
+    pub fn accept(&mut self, topic: &str) -> bool {
+        let accepted = self.differences_by_topic.remove(topic);
+        self.differences = self.differences.saturating_sub(accepted.unwrap_or(0));
+        accepted.is_some()
+    }
+
     /// Adds a verification that has ended. Only a complete one that compared every record of a topic clears that topic's findings.
     pub fn add(&mut self, verification: &Verification, partitions: &[PartitionVerification]) {
         let scope = &verification.scope;

@@ -18,10 +18,13 @@ pub struct Tally {
     pub bytes: u64,
     /// Records of the target that others wrote to the same topic: no differences.
     pub other_records: u64,
-    /// Records that the flow did not copy, and has in its ledger: no differences.
+    /// Records whose loss a person has chosen or accepted: no differences.
     pub known_losses: u64,
     pub differences: Differences,
     pub times: Buckets,
+    /// In a compacted partition: the target offsets of the keys that the source has deleted.
+    #[serde(skip)]
+    pub kept_keys: Vec<i64>,
 }
 
 impl Tally {

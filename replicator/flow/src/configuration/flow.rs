@@ -118,8 +118,8 @@ impl Flow {
     }
 
     fn delivery_conflict(&self) -> Option<Problem> {
-        let allowed = if self.may_keep_offsets() && self.delivery != Delivery::ExactlyOnce {
-            "exactly_once, because some topics have `offsets = \"same\"`"
+        let allowed = if self.may_keep_offsets() && self.delivery == Delivery::AtLeastOnce {
+            "exactly_once or transactions, because some topics have `offsets = \"same\"`"
         } else if self.may_follow_deletions() && !self.has_producer_id() {
             "exactly_once or transactions, because `follow_deletions_after_ms` recognizes copies by their producer id"
         } else {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use strait_replicator_core::copy::{PartitionState, Position};
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_wire::batch::Compression;
 use strait_wire::ids::Uuid;
 
 /// One end of a copied partition.
@@ -46,10 +47,14 @@ pub struct Assignment {
     pub(crate) target_log_append_time: bool,
     /// The remote topic's `cleanup.policy` allows DeleteRecords.
     pub(crate) target_may_delete: bool,
+    /// The codec in which the remote topic stores every batch, if it has one.
+    pub(crate) target_codec: Option<Compression>,
     /// The remote topic's `max.compaction.lag.ms` is a matter of minutes.
     pub(crate) target_compacts_soon: bool,
     /// Records may vanish from the source's log one by one, so that they can't be counted again.
     pub(crate) source_is_compacted: bool,
+    /// Of a source topic that is known to be compacted.
+    pub(crate) delete_retention_ms: Option<i64>,
     pub(crate) already_copied: Option<AlreadyCopied>,
     /// How many shards have partitions of the flow, and so share its rate limits.
     pub(crate) shards_of_flow: u32,

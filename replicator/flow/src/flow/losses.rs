@@ -21,7 +21,7 @@ pub(super) struct Losses {
 }
 
 /// An entry of the state topic as the status shows it.
-pub(super) fn shown(StoredLoss { name, reason, range, at_ms }: StoredLoss) -> LedgerEntry {
+pub(super) fn shown(StoredLoss { name, reason, range, at_ms, .. }: StoredLoss) -> LedgerEntry {
     let (TopicPartition { topic, partition }, (first_offset, last_offset)) = (name, range);
     LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms }
 }
@@ -39,7 +39,13 @@ impl Losses {
         if !self.lost.borrow_mut().entry(name.clone()).or_default().add(Loss::new(reason, range), at_ms) {
             return false;
         }
-        let entry = shown(StoredLoss { name: name.clone(), reason: reason.to_string(), range, at_ms });
+        let entry = shown(StoredLoss {
+            name: name.clone(),
+            reason: reason.to_string(),
+            range,
+            at_ms,
+            is_accepted: false,
+        });
         self.status.record_loss(&self.flow, entry);
         true
     }
@@ -77,7 +83,13 @@ mod tests {
         let status = DaemonStatus::default();
         status.add("a--b", "a", "b");
         let name = |partition| TopicPartition { topic: "orders".to_owned(), partition };
-        let before = StoredLoss { name: name(0), reason: "refused".to_owned(), range: (5, 6), at_ms: 0 };
+        let before = StoredLoss {
+            name: name(0),
+            reason: "refused".to_owned(),
+            range: (5, 6),
+            at_ms: 0,
+            is_accepted: false,
+        };
         let losses = Losses::new("a--b".to_owned(), status.clone(), &[before]);
         assert!(!losses.record(&name(0), StateName::Refused, (5, 6)));
         for first in (10..30_000).step_by(2) {
@@ -101,6 +113,7 @@ mod tests {
             reason: reason.to_owned(),
             range: (first, last),
             at_ms,
+            is_accepted: false,
         };
         let before = [entry("refused", 5, 6, 1), entry("recreated", 9, -1, 2), entry("refused", 1, 1, 3)];
         let losses = Losses::new("a--b".to_owned(), DaemonStatus::default(), &before);

@@ -67,7 +67,7 @@ pub use acls::{
     AccessTestError, acl_as_request, lacks_authorizer, listed_acls, subnet_support, test_own_access,
     topic_acls,
 };
-pub use copy::{padding_codec, records_beyond};
+pub use copy::records_beyond;
 pub use emptied_source::is_source_emptied;
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
@@ -79,7 +79,7 @@ pub use offsets::question::Direction;
 pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
-pub use planner::{Listings, config_entry, lacks_latest_ends, reopened_record};
+pub use planner::{Listings, config_entry, lacks_latest_ends};
 pub use provenance::WritersBeside;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;

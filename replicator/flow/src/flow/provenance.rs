@@ -62,6 +62,8 @@ pub struct WritersBeside {
     pub at_target: Arc<BTreeSet<i64>>,
     /// The flow's own producer ids at the target. Every other id there belongs to an application or to another flow.
     pub own: BTreeSet<i64>,
+    /// The topics that flows copy to the source, by their names at the clusters that they come from.
+    pub arriving_topics: Arc<BTreeSet<String>>,
 }
 
 /// What the source's state topic says about the records that came from the target.
@@ -330,7 +332,21 @@ impl Provenance {
         self.read_target().await?;
         let OtherWriters { at_source, at_target, own } =
             OtherWriters::of(self.producers.route(), &self.source_view.state, &self.target_view.state);
-        Ok(WritersBeside { at_source: Arc::new(at_source), at_target: Arc::new(at_target), own })
+        let arriving_topics = Arc::new(self.arriving_topics());
+        Ok(WritersBeside {
+            at_source: Arc::new(at_source),
+            at_target: Arc::new(at_target),
+            own,
+            arriving_topics,
+        })
+    }
+
+    fn arriving_topics(&self) -> BTreeSet<String> {
+        let topics = self.source_view.state.iter().filter_map(|(key, _)| match key {
+            Key::Position { topic, partition: 0, .. } => Some(topic.clone()),
+            _ => None,
+        });
+        topics.collect()
     }
 
     /// Which records of the target the source may hold. `None` if no flow has brought any.
@@ -340,13 +356,9 @@ impl Provenance {
         if OtherWriters::of(self.producers.route(), source, &self.target_view.state).at_source.is_empty() {
             return Ok(None);
         }
-        let topics = source.iter().filter_map(|(key, _)| match key {
-            Key::Position { topic, partition: 0, .. } => Some(topic.clone()),
-            _ => None,
-        });
         let is_active = self.active_record(flow)?.is_some_and(|record| record.has_all_at(&flow.target));
         Ok(Some(Returned {
-            topics: topics.collect(),
+            topics: self.arriving_topics(),
             is_target_standby: has_operation_between(source, flow) && !is_active,
         }))
     }

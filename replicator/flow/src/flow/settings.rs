@@ -53,6 +53,8 @@ pub enum RequestKind {
     Skip { first_offset: i64, last_offset: i64 },
     /// The records at which the partition stands are not copied.
     SkipRefused,
+    /// The partition passes the loss at which a policy has stopped it.
+    AcceptLoss,
 }
 
 impl FlowSettings {

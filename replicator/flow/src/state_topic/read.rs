@@ -83,6 +83,11 @@ impl StateView {
         Self::keeping(Kept::without_positions(Some(is_setting)))
     }
 
+    /// The same with the ledgers.
+    pub fn of_settings_and_losses() -> Self {
+        Self::keeping(Kept::without_positions(Some(|key| is_setting(key) || matches!(key, Key::Loss { .. }))))
+    }
+
     /// A view that has only the records of gateways, and the active sides.
     pub fn of_gateways() -> Self {
         Self::keeping(Kept::without_positions(Some(

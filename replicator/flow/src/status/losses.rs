@@ -70,6 +70,13 @@ impl Default for LossStatus {
 }
 
 impl LossStatus {
+    fn count(&mut self, entry: &LedgerEntry) {
+        if let Some(count) = self.counts.iter_mut().find(|count| count.reason == entry.reason) {
+            count.ranges += 1;
+            count.offsets += entry.offsets();
+        }
+    }
+
     /// The oldest make room.
     fn extend(&mut self, entries: impl IntoIterator<Item = LedgerEntry>) {
         self.ledger.extend(entries);
@@ -79,13 +86,15 @@ impl LossStatus {
 }
 
 impl DaemonStatus {
+    /// Counts a finding of the audit whose kind is also the reason of a loss.
+    pub fn count_loss(&self, flow: &str, entry: &LedgerEntry) {
+        self.update(flow, |flow| flow.losses.count(entry));
+    }
+
     /// A range was lost now.
     pub fn record_loss(&self, flow: &str, entry: LedgerEntry) {
         self.update(flow, |flow| {
-            if let Some(count) = flow.losses.counts.iter_mut().find(|count| count.reason == entry.reason) {
-                count.ranges += 1;
-                count.offsets += entry.offsets();
-            }
+            flow.losses.count(&entry);
             flow.losses.extend([entry]);
         });
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
+use strait_failover::verification::Began;
 use strait_replicator_core::copy::StateName;
+use strait_replicator_core::offset_map::MapOutline;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
@@ -46,6 +48,10 @@ pub struct PartitionStatus {
     pub lag_seconds: Option<f64>,
     /// When the source told its end last, milliseconds since 1970.
     pub lag_measured_at_ms: Option<i64>,
+    /// The source offset up to which the audit's current pass has compared the records with their copies.
+    pub compared_until: Option<i64>,
+    /// When it compared the last of them, milliseconds since 1970.
+    pub compared_at_ms: Option<i64>,
     /// Only with `offsets = "same"`, once the remote partition has been read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub same_offsets: Option<super::SameOffsetsStatus>,
@@ -65,6 +71,15 @@ pub struct PartitionStatus {
     /// Everything copied is below this offset of the remote partition.
     #[serde(skip)]
     pub target_offset: Option<i64>,
+    /// Only while this daemon copies the partition.
+    #[serde(skip)]
+    pub map: Option<MapOutline>,
+    /// The `delete.retention.ms` of a compacted topic, and where this daemon has begun to copy the partition.
+    #[serde(skip)]
+    pub compacted: Option<(i64, Began)>,
+    /// A policy has stopped it at a loss, and it continues if somebody accepts that loss.
+    #[serde(skip)]
+    pub awaits_acceptance: bool,
 }
 
 impl PartitionStatus {
@@ -94,6 +109,11 @@ impl PartitionStatus {
             was_level: end.zip(position).is_some_and(|(end, position)| position >= end.offset),
             behind_transaction: None,
             target_offset: None,
+            compared_until: None,
+            compared_at_ms: None,
+            map: None,
+            compacted: None,
+            awaits_acceptance: false,
         }
     }
 

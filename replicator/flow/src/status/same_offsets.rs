@@ -11,7 +11,7 @@ pub struct SameOffsetsStatus {
     pub padding_offsets: i64,
     /// The records that have another offset at the target, oldest first.
     pub shifted: Vec<ShiftedRange>,
-    /// Holes of a compacted topic hold copies of later records, which the target's log cleaner has not removed yet.
+    /// Holes of a compacted topic hold fillers, which the target's log cleaner has not removed yet.
     pub has_copies: bool,
     #[serde(skip)]
     pub alignment: Alignment,

@@ -73,7 +73,10 @@ pub(super) async fn check(
 }
 
 /// A topic whose configs are hidden has none, and the flow would create its remote topic without any too.
-async fn describe(source: &Cluster, topics: &[MatchingTopic]) -> Result<Vec<SourceTopic>, ClientError> {
+pub(super) async fn describe(
+    source: &Cluster,
+    topics: &[MatchingTopic],
+) -> Result<Vec<SourceTopic>, ClientError> {
     let names = Vec::from_iter(topics.iter().map(|one| one.topic.clone()));
     let mut described = BTreeMap::from_iter(source.describe_topic_configs(&names).await?);
     let topics = topics.iter().map(|one| {
@@ -88,22 +91,26 @@ async fn describe(source: &Cluster, topics: &[MatchingTopic]) -> Result<Vec<Sour
     Ok(topics.collect())
 }
 
-/// The remote topics that the flow would create. Those that it would not even try are added to `findings`.
-fn to_create(
-    flow: &Flow,
-    mut topics: Vec<SourceTopic>,
-    existing: &Listing,
-    findings: &mut Vec<Finding>,
-) -> BTreeMap<Shape, Vec<String>> {
-    let mut shapes = BTreeMap::<Shape, Vec<String>>::new();
-    let Ok(configs) = flow.config_rules() else { return shapes };
+/// What the flow would do at an empty target.
+pub(super) fn planned(flow: &Flow, mut topics: Vec<SourceTopic>) -> Vec<TopicAction> {
+    let Ok(configs) = flow.config_rules() else { return Vec::new() };
     let remote =
         RemoteConfigs { configs: None, set_by_flow: &BTreeSet::new(), defaults: &BrokerDefaults::default() };
     for entries in topics.iter_mut().filter_map(|topic| topic.configs.as_mut()) {
         *entries = configs.protecting_records(entries, remote);
     }
-    let rules = TopicRules { replication_factor: flow.replication_factor, configs };
-    for action in plan(&topics, &BTreeMap::new(), &rules) {
+    plan(&topics, &BTreeMap::new(), &TopicRules { replication_factor: flow.replication_factor, configs })
+}
+
+/// The remote topics that the flow would create. Those that it would not even try are added to `findings`.
+fn to_create(
+    flow: &Flow,
+    topics: Vec<SourceTopic>,
+    existing: &Listing,
+    findings: &mut Vec<Finding>,
+) -> BTreeMap<Shape, Vec<String>> {
+    let mut shapes = BTreeMap::<Shape, Vec<String>>::new();
+    for action in planned(flow, topics) {
         match action {
             TopicAction::Create { remote_topic, partitions, configs, .. }
                 if !existing.topics.contains_key(&remote_topic) =>

@@ -1,20 +1,17 @@
 //! For topics with `offsets = "same"`: what the target can do, and what their padding will take.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use strait_client::{ClientConfig, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
+use strait_client::{ClientConfig, ClientError, Cluster, ListOffsetsAt};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::padding_codec;
-use strait_replicator_flow::flow::same_offsets::{probe, scratch_topic};
+use strait_replicator_flow::flow::same_offsets::{padding_codec, probe, scratch_topic};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
-use strait_wire::batch::{Compression, Entry, closed_batches};
+use strait_wire::batch::{Entry, closed_batches};
 
+use super::padding::{Cost, estimate};
 use super::report::{Finding, Level, MatchingTopic};
-
-/// About what one broker takes, with fillers that are compressed.
-const FILLERS_PER_SECOND: u64 = 5_000_000;
 
 /// This is the only part of the check that writes: it creates a scratch topic at the target, and deletes it.
 pub(super) async fn check(
@@ -22,7 +19,7 @@ pub(super) async fn check(
     topics: &[MatchingTopic],
     clusters: [&ClientConfig; 2],
 ) -> Vec<Finding> {
-    let topics: Vec<&MatchingTopic> = topics.iter().filter(|one| flow.keeps_offsets(&one.topic)).collect();
+    let topics = Vec::from_iter(topics.iter().filter(|one| flow.keeps_offsets(&one.topic)).cloned());
     let finding = |level, found| Finding::new(level, &flow.id(), "offsets", found);
     let looked = async {
         let (source, target) =
@@ -30,9 +27,10 @@ pub(super) async fn check(
         let scratch = scratch_topic(&format!("check of {}", flow.id()));
         let abilities = probe(&target, &scratch, flow.replication_factor, padding_codec(flow)).await?;
         let translated = translated_topics(flow, &target, &topics).await;
-        Ok::<_, ClientError>((abilities, translated, needs(&source, &target, &topics).await?))
+        let cost = estimate(flow, &source, &target, &topics).await;
+        Ok::<_, ClientError>((abilities, translated, cost, transactional_topic(&source, &topics).await))
     };
-    let (abilities, translated, (padding, transactional)) = match looked.await {
+    let (abilities, translated, cost, transactional) = match looked.await {
         Ok(looked) => looked,
         Err(error) => {
             return vec![finding(
@@ -41,33 +39,21 @@ pub(super) async fn check(
             )];
         }
     };
-    let tenths_of_bytes = if padding_codec(flow) == Compression::None { 89 } else { 9 };
-    let rate =
-        Some(flow.padding_rate_limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX).min(FILLERS_PER_SECOND);
-    let offsets = padding.unwrap_or(0);
-    let (seconds, megabytes) = (offsets.div_ceil(rate), (offsets * tenths_of_bytes).div_ceil(10_000_000));
-    let fillers = match &abilities.fillers {
-        Ok(()) if padding.is_none() => finding(
-            Level::Warning,
-            "the target accepts the filler records that preserve offsets, but the amount of padding is \
-             unknown, because the source did not report every start offset"
-                .to_owned(),
-        ),
-        Ok(()) if offsets == 0 => finding(
-            Level::Ok,
-            "the target accepts the filler records that preserve offsets, and no partition needs them now"
-                .to_owned(),
-        ),
-        Ok(()) => finding(
-            Level::Ok,
-            format!(
-                "to preserve offsets, Strait would write {offsets} filler records, which takes about {seconds} \
-                 s and uses {megabytes} MB on each replica until they are deleted"
-            ),
-        ),
-        Err(reason) => finding(
-            if padding == Some(0) { Level::Warning } else { Level::Failure },
+    let fillers = abilities.fillers.as_ref().err().map(|reason| {
+        let is_needed = !cost.as_ref().is_ok_and(|cost| cost.deleted_fillers == 0);
+        finding(
+            if is_needed { Level::Failure } else { Level::Warning },
             format!("partitions that do not begin at offset 0 cannot be copied, because {reason}"),
+        )
+    });
+    let cost = match cost {
+        Ok(cost) if cost == Cost::default() => {
+            finding(Level::Ok, "no partition needs filler records to preserve its offsets now".to_owned())
+        }
+        Ok(cost) => finding(Level::Ok, cost.describe(flow)),
+        Err(reason) => finding(
+            Level::Warning,
+            format!("it is unknown how many filler records Strait would write to preserve offsets: {reason}"),
         ),
     };
     let markers = match (&abilities.markers, transactional) {
@@ -103,8 +89,11 @@ pub(super) async fn check(
         ),
         false => finding,
     };
-    [with_fix(fillers, abilities.fillers.is_err()), with_fix(markers, abilities.markers.is_err())]
+    let fillers = fillers.map(|fillers| with_fix(fillers, true));
+    [cost]
         .into_iter()
+        .chain(fillers)
+        .chain([with_fix(markers, abilities.markers.is_err())])
         .chain(translated)
         .collect()
 }
@@ -113,7 +102,7 @@ pub(super) async fn check(
 async fn translated_topics(
     flow: &Flow,
     target: &Cluster,
-    topics: &[&MatchingTopic],
+    topics: &[MatchingTopic],
 ) -> Result<BTreeSet<String>, String> {
     let (mut stored, mut view) = (StateTopic::of(target.clone()), StateView::default());
     if stored.exists().await.map_err(|error| error.to_string())? {
@@ -135,49 +124,14 @@ async fn translated_topics(
     Ok(translated.collect())
 }
 
-/// The offsets between the end of each remote partition and the start of its source, and a topic that is known to have transactions.
-/// The offsets are `None` if the start of a partition could not be read.
-async fn needs(
-    source: &Cluster,
-    target: &Cluster,
-    topics: &[&MatchingTopic],
-) -> Result<(Option<u64>, Option<String>), ClientError> {
-    let existing = target.refresh(None).await?;
-    let (mut places, mut remote_places) = (Vec::new(), Vec::new());
+/// A topic that is known to have transactions.
+async fn transactional_topic(source: &Cluster, topics: &[MatchingTopic]) -> Option<String> {
     for one in topics {
-        let remote = existing.topics.get(&one.remote_topic);
-        for partition in (0..).take(one.partitions) {
-            places.push((one.topic.clone(), partition));
-            remote_places.extend(
-                remote
-                    .and_then(|topic| topic.partitions.get(&partition))
-                    .map(|_| (one.remote_topic.clone(), partition)),
-            );
+        if has_transactions(PartitionReader::new(source.clone(), one.topic.clone(), 0)).await {
+            return Some(one.topic.clone());
         }
     }
-    let isolation = IsolationLevel::ReadUncommitted;
-    let ends = target.list_offsets(&remote_places, ListOffsetsAt::Latest, isolation).await?;
-    let ends: BTreeMap<_, _> =
-        ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
-    let remote_names: BTreeMap<_, _> = topics.iter().map(|one| (&one.topic, &one.remote_topic)).collect();
-    let mut padding = Some(0);
-    for ((topic, partition), start) in
-        source.list_offsets(&places, ListOffsetsAt::Earliest, isolation).await?
-    {
-        let end = remote_names.get(&topic).and_then(|remote| ends.get(&((*remote).clone(), partition)));
-        let missing =
-            start.ok().map(|start| (start.offset - end.copied().unwrap_or(0)).max(0).unsigned_abs());
-        padding = padding.zip(missing).map(|(sum, missing)| sum + missing);
-    }
-    let mut transactional = None;
-    for (topic, partition) in places.into_iter().filter(|(_, partition)| *partition == 0) {
-        if transactional.is_none()
-            && has_transactions(PartitionReader::new(source.clone(), topic.clone(), partition)).await
-        {
-            transactional = Some(topic);
-        }
-    }
-    Ok((padding, transactional))
+    None
 }
 
 /// Whether the partition's last offset belongs to a transaction. The flow itself finds any others before it copies them.

@@ -53,6 +53,7 @@ pub(super) enum Asked {
         last_offset: i64,
     },
     SkipRefused,
+    AcceptLoss,
 }
 
 /// A flow as it is to run.
@@ -227,6 +228,7 @@ fn request(place: &str, name: &str, setting: &Setting) -> Option<(TopicPartition
         Asked::Reset { offset, is_latest } => RequestKind::Reset { offset, is_latest },
         Asked::Skip { first_offset, last_offset } => RequestKind::Skip { first_offset, last_offset },
         Asked::SkipRefused => RequestKind::SkipRefused,
+        Asked::AcceptLoss => RequestKind::AcceptLoss,
     };
     Some((partition, Request { setting: name.to_owned(), kind }))
 }
@@ -260,8 +262,8 @@ mod tests {
 
     #[test]
     fn a_change_that_the_file_rules_out_is_left_out_and_named() {
-        let transactions = Map::from_iter([("delivery".to_owned(), Value::from("transactions"))]);
-        let of_file = Flow::new("east", "west").with_settings(transactions).expect("a valid value");
+        let delivery = Map::from_iter([("delivery".to_owned(), Value::from("at_least_once"))]);
+        let of_file = Flow::new("east", "west").with_settings(delivery).expect("a valid value");
         let changed = settings(&[("offsets", r#""same""#), ("paused", "true")]);
         let found = desired_flow(&of_file, true, &changed).expect("a flow");
         assert!(found.flow.paused && found.flow.conflict().is_none());

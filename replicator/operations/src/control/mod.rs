@@ -25,6 +25,8 @@ mod flow_set;
 mod gateway_records;
 // The changes of each cluster as they were last read, in the cache.
 mod last_changes;
+// The ledgers, and losses that a person accepts.
+mod ledger;
 // Documents that are read often.
 mod parsed;
 // Pauses with an end, and pauses that the target can't store yet.
@@ -147,6 +149,8 @@ struct Known {
     changes: BTreeMap<String, SettingsOfFlows>,
     /// By alias and owner.
     gateways: BTreeMap<String, BTreeMap<String, Records>>,
+    /// By alias.
+    ledgers: BTreeMap<String, ledger::Entries>,
     operations: parsed::Parsed<Operation>,
     stored_records: parsed::Parsed<ActiveRecord>,
     remembered: documents::Remembered,
@@ -182,6 +186,7 @@ impl Control {
             configuration,
             changes: BTreeMap::new(),
             gateways: BTreeMap::new(),
+            ledgers: BTreeMap::new(),
             operations: parsed::Parsed::new(OPERATION),
             stored_records: parsed::Parsed::new(ACTIVE),
             remembered: documents::Remembered::new(),
@@ -314,6 +319,7 @@ impl Control {
     async fn read_and_take_in(&self, alias: &str, kept: &mut KeptSettings) -> Result<(), SettingsError> {
         kept.follow().await?;
         self.take_in_gateways(alias, kept);
+        self.take_in_ledgers(alias, kept);
         let is_known = self.known().changes.get(alias).is_some_and(|known| kept.has_settings(known));
         if !is_known {
             self.take_in(alias, kept.settings());

@@ -85,7 +85,7 @@ impl Control {
     /// has each record once whatever `on_truncated` says.
     pub async fn recopy(&self, id: &str, topic: &str, how: &How) -> Result<DeletedTopic, ControlError> {
         let sides = self.sides(id).await?;
-        let remote = self.remote_to_recopy(&sides, topic)?;
+        let remote = self.remote_to_recopy(&sides.flow, &sides.status, topic)?;
         let source_topic =
             describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
         let source_topic = source_topic.filter(|found| found.error.is_ok());
@@ -134,7 +134,14 @@ impl Control {
                 ))
             })?;
         }
-        deleted.map(|()| planned)
+        deleted?;
+        // The new copy lacks nothing that the source has.
+        self.accept_losses(id, |loss| loss.name.topic == topic).await.map_err(|error| {
+            ControlError::Unfinished(format!(
+                "the new copy has begun, but the topic's earlier losses are still open: {error}. Run `strait repair accept {id} {topic}`"
+            ))
+        })?;
+        Ok(planned)
     }
 
     async fn sides(&self, id: &str) -> Result<Sides, ControlError> {
@@ -148,9 +155,17 @@ impl Control {
         Ok(Sides { flow, status, source, target })
     }
 
+    /// Whether a recopy of this topic would be allowed now.
+    pub fn may_recopy(&self, flow: &Flow, status: &FlowStatus, topic: &str) -> bool {
+        self.remote_to_recopy(flow, status, topic)
+            .and_then(|remote| self.check_unshared(flow, &remote))
+            .is_ok()
+    }
+
     fn remote_to_recopy(
         &self,
-        Sides { flow, status, .. }: &Sides,
+        flow: &Flow,
+        status: &FlowStatus,
         topic: &str,
     ) -> Result<String, ControlError> {
         let id = flow.id();
@@ -161,7 +176,9 @@ impl Control {
             let otherwise = advice_if_move_is_stuck(flow, status, topic);
             return conflict(&format!(
                 "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
-                 unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}"
+                 unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}. An open loss stops that move, \
+                 and a recopy deletes what {home} lacks: save the records that `strait status {id} losses` lists, and run \
+                 `strait repair accept {id} {topic}` first"
             ));
         }
         if flow.paused {
@@ -233,20 +250,15 @@ impl Control {
         Ok(partition.remote_topic.clone())
     }
 
-    async fn plan_deletion(
-        &self,
-        sides: &Sides,
-        (topic, remote): (&str, &str),
-        how: &How,
-    ) -> Result<DeletedTopic, ControlError> {
+    fn check_unshared(&self, flow: &Flow, remote: &str) -> Result<(), ControlError> {
         let others = self
             .status()
             .flows()
             .into_iter()
-            .filter(|other| other.id != sides.status.id && other.target == sides.flow.target);
+            .filter(|other| other.id != flow.id() && other.target == flow.target);
         for other in others {
             if other.partitions.iter().any(|one| one.remote_topic == remote) {
-                let (id, source, role) = (&other.id, &sides.flow.source, self.role(&other.id));
+                let (id, source, role) = (&other.id, &flow.source, self.role(&other.id));
                 let advice = match role.is_held && role.is_settled_way_back() {
                     true => format!(
                         ". That is a reverse flow which copies nothing at present. If {source} has its records, as it does after clients have moved back there, run \
@@ -259,6 +271,16 @@ impl Control {
                 )));
             }
         }
+        Ok(())
+    }
+
+    async fn plan_deletion(
+        &self,
+        sides: &Sides,
+        (topic, remote): (&str, &str),
+        how: &How,
+    ) -> Result<DeletedTopic, ControlError> {
+        self.check_unshared(&sides.flow, remote)?;
         let found = describe(&sides.target, remote).await.map_err(|reason| sides.target_failed(&reason))?;
         let found =
             found.ok_or_else(|| ControlError::NoTopic(format!("the target has no topic `{remote}`")))?;

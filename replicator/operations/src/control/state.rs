@@ -76,7 +76,7 @@ impl KeptSettings {
             store,
             connected: None,
             topic: None,
-            view: StateView::of_settings(),
+            view: StateView::of_settings_and_losses(),
             of_file,
             converted: Vec::new(),
         }
@@ -104,6 +104,17 @@ impl KeptSettings {
             }
             _ => None,
         })
+    }
+
+    /// The entries of all ledgers, as read last.
+    pub(super) fn losses(&self) -> impl Iterator<Item = (&Key, &Value)> {
+        self.view.state.iter().filter(|(key, _)| matches!(key, Key::Loss { .. }))
+    }
+
+    /// Replaces entries of ledgers.
+    pub(super) async fn write_losses(&mut self, entries: Vec<(Key, Value)>) -> Result<(), SettingsError> {
+        let topic = StateTopic::of(self.connect().await?);
+        Ok(timeout(LIMIT, topic.write(entries)).await??)
     }
 
     /// The records of gateways by their owners, as read last. They share the unchanged texts of those that were `known`.

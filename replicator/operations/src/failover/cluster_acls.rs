@@ -1,4 +1,4 @@
-//! Reads the ACLs of topics, groups and transactional ids at a cluster.
+//! Reads the ACLs of a cluster.
 
 use serde::{Deserialize, Serialize};
 use strait_client::{Acl, ClientError, Cluster};
@@ -10,6 +10,7 @@ use strait_replicator_flow::flow::lacks_authorizer;
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;
 const GROUP: i8 = 3;
+const CLUSTER: i8 = 4;
 const TRANSACTIONAL_ID: i8 = 5;
 
 /// Returns `None` if the cluster has no authorizer, or does not offer the ACL requests, as Azure Event Hubs does not.
@@ -38,6 +39,10 @@ pub(super) fn sorted(described: impl IntoIterator<Item = Acl>) -> ClusterAcls {
             TRANSACTIONAL_ID => ResourceKind::TransactionalId,
             TOPIC => {
                 acls.of_topics.insert(TopicAcl { topics: pattern, principal, host, operation, permission });
+                continue;
+            }
+            CLUSTER if permission == Permission::Allow => {
+                acls.of_cluster.insert((principal, operation));
                 continue;
             }
             _ => continue,

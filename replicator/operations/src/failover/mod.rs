@@ -15,6 +15,8 @@ mod hooks;
 pub mod operations;
 // The record of the active side.
 mod pair;
+// The producer ids of flows.
+mod producers;
 // The gateway of a pair.
 mod gateway;
 // Readiness of each flow, all the time.
@@ -51,8 +53,8 @@ pub struct Failover {
 
 impl Failover {
     pub fn new(context: &FailoverContext) -> Self {
-        let readiness = Evaluations::new(context.clone());
         let verifications = Verifications::new(context.clone());
+        let readiness = Evaluations::new(context.clone(), verifications.audits.clone());
         let operations = FailoverOperations::new(context.clone(), readiness.clone(), verifications.clone());
         let drills =
             Drills::new(context.clone(), readiness.clone(), verifications.clone(), operations.clone());

@@ -10,6 +10,7 @@ use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicPatterns, TopicSettings};
 
 use super::FailoverContext;
+use super::pair::SWITCH_POINT;
 use crate::control::inherited::{differences, inheriting};
 
 /// The keys that decide which topics return, under which names and with which schemas, and who may move them. Each operation updates them.
@@ -60,6 +61,31 @@ impl FailoverContext {
         let way_back = WayBack::of(copied, &selection_of(&reverse)?, reverse.name_of_source());
         Ok(Reverse { flow: reverse, existing, is_derived, way_back })
     }
+
+    /// A moved topic that the derived way back leaves out, as it does after the flow's selection has grown, or further topics have failed
+    /// over. A flow with invalid settings reports these itself.
+    pub(super) fn topic_without_way_back(&self, flow: &Flow) -> Option<String> {
+        let (role, derived) =
+            (self.control.role(&flow.id()), self.control.role(&flow.reversed().id()).derived?);
+        let split = role.split();
+        if split.as_ref().map_or(!role.is_held, TopicSet::is_open_ended) {
+            return None;
+        }
+        let back = Flow::new(&derived.source, &derived.target).with_settings(derived.settings).ok()?;
+        let (outbound, returning) =
+            (selection_of(&with_moved_topics(flow.clone())).ok()?, selection_of(&back).ok()?);
+        let remote_name = |topic: &String| outbound.policy.remote_topic(flow.name_of_source(), topic);
+        let opened = match split {
+            Some(moved) => Vec::from_iter(moved.names().iter().map(remote_name)),
+            None => Vec::from_iter(
+                self.control.remembered_document(&flow.id(), SWITCH_POINT).ok()??.ends.keys().cloned(),
+            ),
+        };
+        opened.into_iter().find(|remote| {
+            let topic = returning.policy.remote_topic(back.name_of_source(), remote);
+            !returning.moves(remote) && outbound.moves(&topic) && remote_name(&topic) == *remote
+        })
+    }
 }
 
 impl Reverse {
@@ -108,7 +134,7 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
     });
     // The user may have given the way back a `delivery` that rules out equal offsets.
     let flow =
-        if reverse.delivery == Delivery::ExactlyOnce { flow.clone() } else { with_translated_offsets(flow) };
+        if reverse.delivery == Delivery::AtLeastOnce { with_translated_offsets(flow) } else { flow.clone() };
     reverse = with_topic_settings(reverse, &flow, &names, copied)?;
     let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } = names;
     let (rename, replacement) =

@@ -103,3 +103,14 @@ pub(crate) struct LongCall {
     #[serde(default)]
     pub(crate) error: Value,
 }
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct AcceptedLosses {
+    pub(crate) accepted: Vec<AcceptedLoss>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct AcceptedLoss {
+    pub(crate) partition: Option<i32>,
+    pub(crate) resumes: bool,
+}

@@ -45,6 +45,7 @@ fn reads<T: DeserializeOwned + Debug>(document: &Value, name: &str) {
 fn the_types_match_the_openapi_document() {
     let document = &serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
     reads::<configuration::Settings>(document, "Settings");
+    reads::<configuration::AcceptedLosses>(document, "AcceptedLosses");
     reads::<configuration::Reloaded>(document, "Reloaded");
     reads::<configuration::DriftRemoved>(document, "DriftRemoved");
     reads::<configuration::Overrides>(document, "Drift");

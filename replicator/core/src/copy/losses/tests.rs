@@ -1,11 +1,14 @@
-use strait_wire::batch::{DecompressionLimit, Record};
+use strait_wire::batch::DecompressionLimit;
 use strait_wire::error_code::ErrorCode;
 
 use super::*;
 use crate::coalesce::CoalesceRules;
-use crate::copy::testing::{batch, fetch, restarted, running, send, target_with, write_all};
-use crate::copy::{AtTarget, BatchOutcome, Origin, Position, Sequence, TargetRecord, WriteRules};
+use crate::copy::testing::{batch, fetch, respond, restarted, running, send, target_with, write_all};
+use crate::copy::{BatchOutcome, WriteRules};
 use crate::rewrite::{Prepared, SkipReason};
+
+// Fingerprints, and records beyond the position.
+mod continuity;
 
 struct Partition {
     replicator: PartitionReplicator,
@@ -45,6 +48,12 @@ impl Partition {
         assert_eq!(self.apply(|rules| rules.on_rejected_fetch(rejected)), []);
     }
 
+    fn compact(&mut self) {
+        let decompression_limit = DecompressionLimit(1 << 20);
+        let coalesce = CoalesceRules { small_batch_bytes: 0, max_batch_bytes: 1 << 20, decompression_limit };
+        self.replicator.set_rules(WriteRules { source_is_compacted: true, coalesce });
+    }
+
     fn position(&self) -> i64 {
         self.replicator.position().source_offset
     }
@@ -61,16 +70,6 @@ fn continues_after(reason: StateName, range: (i64, i64)) -> [LossAction; 2] {
     [LossAction::Record(Loss::new(reason, range)), LossAction::StorePosition]
 }
 
-fn copy_of(value: &'static str) -> TargetRecord {
-    let record =
-        Record { offset: 0, timestamp: 0, key: None, value: Some(value.into()), headers: Vec::new() };
-    TargetRecord {
-        record,
-        has_append_time: false,
-        written_as: Some((Origin::SOURCE, Sequence::from_offset(110))),
-    }
-}
-
 #[test]
 fn a_truncated_partition_writes_what_it_holds_before_it_moves_back() {
     for (log_end, reason) in [(120, StateName::Truncated), (200, StateName::Diverged)] {
@@ -85,41 +84,6 @@ fn a_truncated_partition_writes_what_it_holds_before_it_moves_back() {
         fetch(&mut partition.replicator, vec![batch(120, 1, "new")]);
         assert!(send(&mut partition.replicator), "new records are not taken for written ones");
     }
-}
-
-#[test]
-fn a_position_without_an_epoch_is_compared_once_when_the_leader_changes() {
-    // An epoch that ends at the position had no records, or none that the flow needs.
-    for (end_offset, expected) in [(100, vec![]), (95, continues_after(StateName::Diverged, (-1, 99)).into())]
-    {
-        let mut partition = Partition::new(running(90, 90), LossPolicy::Continue);
-        partition.replicator.move_to(100);
-        partition.replicator.set_accepting_epoch(1);
-        assert_eq!([1, 2].map(|leader_epoch| partition.replicator.compared_epoch(leader_epoch)), [-1, 1]);
-        partition.truncate(end_offset, 110);
-        let is_kept = partition.replicator.position().accepted_fetch.is_some();
-        assert_eq!(is_kept, end_offset < 100, "a restart must find the truncation again");
-        assert_eq!(partition.poll(), expected, "{end_offset}");
-        assert_eq!(
-            (partition.position(), partition.replicator.position().accepted_fetch),
-            (end_offset, None)
-        );
-    }
-}
-
-#[test]
-fn the_epoch_of_the_accepting_leader_is_stored_with_the_position() {
-    let mut replicator = running(90, 90);
-    replicator.move_to(100);
-    replicator.take_changed_position();
-    for is_changed in [true, false] {
-        replicator.set_accepting_epoch(1);
-        assert_eq!(replicator.take_changed_position().is_some(), is_changed);
-    }
-    let mut stored = replicator.position().to_stored(&[], 0);
-    assert_eq!(Position::from_stored(&stored, &[]).accepting_epoch(100), Some(1));
-    stored.source_offset = 120;
-    assert_eq!(Position::from_stored(&stored, &[]).accepting_epoch(120), None);
 }
 
 #[test]
@@ -225,12 +189,7 @@ fn a_source_that_never_had_the_last_epoch_diverged_at_an_unknown_offset() {
 /// A compacted topic that was copied up to offset 110 in leader epoch 1. The source says that its epoch 0 reaches `end_offset`.
 fn without_the_last_epoch(end_offset: i64) -> Partition {
     let mut partition = Partition::new(running(100, 100), LossPolicy::Stop);
-    let coalesce = CoalesceRules {
-        small_batch_bytes: 0,
-        max_batch_bytes: 1 << 20,
-        decompression_limit: DecompressionLimit(1 << 20),
-    };
-    partition.replicator.set_rules(WriteRules { source_is_compacted: true, coalesce });
+    partition.compact();
     fetch(&mut partition.replicator, vec![batch(100, 1, "old")]);
     write_all(&mut partition.replicator, 100);
     partition.truncate(end_offset, 200);
@@ -243,9 +202,13 @@ fn without_the_last_epoch(end_offset: i64) -> Partition {
 fn an_epoch_that_the_cleaner_has_removed_is_no_loss() {
     for end_offset in [110, 150] {
         let mut partition = without_the_last_epoch(end_offset);
-        partition.replicator.on_fetched(Vec::new(), 109);
+        respond(&mut partition.replicator, &[]);
         assert_eq!(partition.replicator.fetch_offset(), Some(109), "an empty response shows nothing");
-        fetch(&mut partition.replicator, vec![batch(end_offset, 2, "new")]);
+        let first = [batch(end_offset, 2, "new").batch().expect("data").clone()];
+        assert_eq!(
+            partition.replicator.admit_response(&crate::copy::testing::response(&first, 109), true),
+            Some(110)
+        );
         assert_eq!(
             (partition.replicator.fetch_offset(), partition.replicator.fetched_epoch()),
             (Some(110), 0)
@@ -265,16 +228,9 @@ fn a_compacted_source_has_diverged_unless_the_last_fetched_offset_is_seen_to_be_
             partition.replicator.on_target_end(&target_with(110), 0);
         }
         if is_deleted {
-            let rejected = RejectedFetch {
-                fetch_offset: 109,
-                epoch_end: None,
-                log_start: 110,
-                log_end: 200,
-                leader_epoch: 2,
-            };
-            partition.apply(|rules| rules.on_rejected_fetch(rejected));
+            assert!(partition.replicator.on_probe_failed());
         } else {
-            fetch(&mut partition.replicator, vec![batch(100, 0, "other")]);
+            respond(&mut partition.replicator, &[batch(100, 0, "other")]);
         }
         assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_), LossAction::StorePosition]));
         assert_eq!(
@@ -282,41 +238,6 @@ fn a_compacted_source_has_diverged_unless_the_last_fetched_offset_is_seen_to_be_
             "the source now has different records at offsets that were already copied: the range ends at source offset 109, and the \
              source cannot tell where it begins"
         );
-    }
-}
-
-/// Restarted at position 100 with 40 more records at the target. The source's next epoch begins with a marker at 110.
-fn counted_up_to_a_later_epoch() -> (Partition, u64) {
-    let mut partition = Partition::new(running(100, 140), LossPolicy::Continue);
-    let marker = Prepared::skipped(110, 111, 1, SkipReason::Control);
-    fetch(&mut partition.replicator, vec![batch(100, 0, "old"), marker, batch(111, 1, "new")]);
-    assert_eq!((partition.position(), partition.replicator.position().leader_epoch), (110, 0));
-    let generation = partition.replicator.generation();
-    assert_eq!(partition.poll(), [LossAction::ReadTargetRecord { offset: 110, generation }]);
-    assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], None));
-    (partition, generation)
-}
-
-#[test]
-fn after_a_restart_the_count_stops_at_an_epoch_whose_records_the_target_does_not_have() {
-    let (mut partition, generation) = counted_up_to_a_later_epoch();
-    partition.replicator.on_target_record(generation, &AtTarget::Record(copy_of("old")));
-    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, 139)));
-    assert_eq!(partition.position(), 110);
-}
-
-#[test]
-fn after_a_clean_leader_change_the_count_continues() {
-    let of_another_writer = TargetRecord { written_as: None, ..copy_of("other") };
-    let earlier =
-        TargetRecord { written_as: Some((Origin::SOURCE, Sequence::from_offset(109))), ..copy_of("old") };
-    let records = [copy_of("new"), of_another_writer, earlier].map(AtTarget::Record);
-    for found in records.into_iter().chain([AtTarget::Deleted, AtTarget::Compacted { next_offset: 115 }]) {
-        let (mut partition, generation) = counted_up_to_a_later_epoch();
-        partition.replicator.on_target_record(generation, &found);
-        assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], Some(111)));
-        fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
-        assert_eq!((partition.position(), partition.replicator.is_idle()), (121, true));
     }
 }
 
@@ -381,6 +302,34 @@ fn the_position_does_not_jump_while_an_unanswered_batch_may_arrive() {
             partition.poll();
             assert_eq!(partition.position(), position);
         }
+    }
+}
+
+#[test]
+fn a_late_request_is_ruled_out_after_a_reset_or_a_skip() {
+    for (is_reset, is_restarted) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut partition = with_backlog(LossPolicy::Continue);
+        send(&mut partition.replicator);
+        partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
+        partition.replicator.on_target_end(&target_with(100), 0);
+        partition.apply(|rules| if is_reset { rules.reset(200) } else { rules.skip((105, 105)) });
+        if is_restarted {
+            partition.replicator = restarted(&mut partition.replicator);
+        }
+        // The request arrives just before the marker.
+        for (has_retired, end) in [(false, 100), (true, 110)] {
+            assert_eq!(partition.replicator.fetch_offset(), None);
+            let question = partition.replicator.poll_end_question(0).expect("a question");
+            assert_eq!(question.retires, has_retired);
+            partition.replicator.on_end_found(question, &TargetEnd { has_retired, ..target_with(end) }, 0);
+        }
+        let next = partition.replicator.fetch_offset().expect("it runs");
+        fetch(&mut partition.replicator, vec![batch(next, 0, "next")]);
+        assert!(send(&mut partition.replicator), "the late records are not taken for these");
+        assert_eq!(
+            (partition.replicator.repeated(), partition.replicator.position().is_redirected),
+            (10, false)
+        );
     }
 }
 

@@ -70,7 +70,7 @@ impl Appending {
                 copied.forget_sequences();
             }
         }
-        if is_new_at_target && tail.sequences.is_empty() {
+        if is_new_at_target && tail.sequences.is_empty() && !copied.position.is_redirected {
             self.late = LateRequests::default();
         }
         if copied.free_serial(tail).is_none() {

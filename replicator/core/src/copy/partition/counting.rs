@@ -3,17 +3,16 @@
 //! Records are counted one by one, which is exact as long as the source still has all of them. Where compaction may have removed some,
 //! source offsets are counted instead: those of the position's layout, or all of them if offsets are equal.
 
-use strait_wire::batch::BatchError;
+use strait_wire::batch::{BatchError, Record, open};
 
-use super::comparison::EpochStart;
 use super::copied::Copied;
 use super::outcome::Interruption;
+use super::read_back::{Comparison, Subject};
 use super::rules::Rules;
 use super::window::Window;
 use super::writer::Writer;
 use crate::copy::identity::Origin;
 use crate::copy::pieces;
-use crate::copy::position::Position;
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Prepared, PreparedKind, SkipReason, SourceRun};
 
@@ -23,6 +22,19 @@ pub(super) struct Counter<'a> {
     pub(super) copied: &'a mut Copied,
     pub(super) writer: &'a mut Writer,
     pub(super) rules: &'a Rules,
+}
+
+/// What becomes of a fetched item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Admission {
+    /// It is counted off or queued.
+    Admitted,
+    /// The position passes it only with a later record that both sides have.
+    PassedBy,
+    /// It is fetched again when the target was read.
+    Postponed,
+    /// The target has other records in its place.
+    Replaced,
 }
 
 /// What retention has deleted beyond the position.
@@ -47,56 +59,68 @@ impl Counter<'_> {
         }
     }
 
-    /// Whether `item` may be counted off or queued. Otherwise it begins a leader epoch that must first be compared with the target.
-    pub(super) fn admits(&mut self, item: &Prepared) -> bool {
-        let (position, limit) = (&self.copied.position, self.rules.settings.decompression_limit);
-        if self.window.epoch_check.is_comparing() {
-            return false;
+    /// Compares an item with the copies that it would be counted off for.
+    pub(super) fn compare(&mut self, item: &Prepared) -> Admission {
+        if self.window.uncounted.total() == 0 {
+            return Admission::Admitted;
         }
-        let (written_end, keeps_offsets) = (self.written_end(), self.writer.same_offsets().is_some());
-        if self.window.epoch_check.is_searching(position) {
-            let uncounted = &self.window.uncounted;
-            let counted = |offset: i64| match written_end.filter(|end| offset < *end) {
-                Some(_) if keeps_offsets => Some(offset),
-                Some(_) => uncounted.target_offset(item.origin, counted_below(offset, position), position),
-                None => None,
-            };
-            self.window.epoch_check.search_in(item, counted, limit);
-            return false;
+        let (counted, written_end) = (self.counted_records(item), self.written_end());
+        // Only a later leader epoch gives a reason for doubt where nothing is left to compare.
+        let is_suspect = item.leader_epoch > self.copied.position.leader_epoch && self.window.is_idle();
+        let read_back = &mut self.window.read_back;
+        match (read_back.compare(item.origin, &counted), written_end) {
+            (Comparison::Unread, _) => {
+                read_back.ask(Subject::Counted);
+                return Admission::Postponed;
+            }
+            (Comparison::Other, _) => return Admission::Replaced,
+            (Comparison::Same(copy), _) => {
+                (self.copied.position.target_fingerprint, read_back.last_record) = (Some(copy), None);
+            }
+            (Comparison::NothingInCommon, _) if !is_suspect => {}
+            (Comparison::NothingInCommon, None) if item.records() == 0 => return Admission::PassedBy,
+            (Comparison::NothingInCommon, None)
+                if counted.is_empty() && self.window.uncounted.of(item.origin) == 0 =>
+            {
+                return Admission::Replaced;
+            }
+            (Comparison::NothingInCommon, None) => {}
+            // If the target's cleaner has removed a true copy, both sides have the later record that replaced it.
+            (Comparison::NothingInCommon, Some(end)) => {
+                read_back.has_skipped |=
+                    item.records() > 0 && item.source_base < end && !read_back.is_incomplete;
+                if read_back.has_skipped || item.records() == 0 && item.source_next < end {
+                    let is_last = item.source_next >= end.min(self.rules.source_end) && read_back.has_skipped;
+                    return if is_last { Admission::Replaced } else { Admission::PassedBy };
+                }
+            }
         }
-        if item.leader_epoch <= position.leader_epoch || !self.window.is_idle() {
-            return true;
-        }
-        // The target holds these records, although compaction has removed them at the source.
-        let compacted = written_end.map_or(0, |end| counted_below(end.min(item.source_base), position));
-        if self.window.uncounted.total() <= compacted {
-            return true;
-        }
-        let target_offset = match written_end.filter(|_| keeps_offsets) {
-            Some(_) => Some(item.source_base),
-            None => self.window.uncounted.target_offset(item.origin, compacted, position),
-        };
-        // A range without records must not take the position into the later epoch: the next record will. A batch that can't be opened
-        // can only be passed on closed, so the count is all there is.
-        item.batch().is_some() && !self.window.epoch_check.begin(item, target_offset, limit)
+        Admission::Admitted
     }
 
-    /// Whether a search has shown that both sides have no offset with a record in common.
-    pub(super) fn has_searched_in_vain(&self) -> bool {
-        let is_passed = |end: i64| self.window.fetch_offset >= end.min(self.rules.source_end);
-        self.window.epoch_check.is_searching(&self.copied.position)
-            && self.written_end().is_some_and(is_passed)
+    /// The records of an item that the target should have, each with the sequence of its copy, or with its offset if that is the same.
+    fn counted_records(&self, item: &Prepared) -> Vec<(i64, Record)> {
+        let position = &self.copied.position;
+        let sequence =
+            |index: usize| i64::from(position.sequences.get(item.origin).advance(index as i64).value());
+        let (written_end, written) = (self.written_end(), self.window.uncounted.of(item.origin));
+        let laid_out = written_end.zip(position.layout.as_ref()).map(|(end, layout)| {
+            let spans = layout.spans(position.source_offset..end.min(item.source_next));
+            Vec::from_iter(spans.filter(|(origin, _)| *origin == item.origin).flat_map(|(_, span)| span))
+        });
+        let offsets = item.runs().into_iter().flat_map(|run| run.source_base..run.source_end());
+        let keys = offsets.enumerate().map(|(index, offset)| match (&laid_out, written_end) {
+            (Some(laid_out), _) => laid_out.binary_search(&offset).ok().map(sequence),
+            (None, Some(end)) => (offset < end).then_some(offset),
+            (None, None) => ((index as i64) < written).then(|| sequence(index)),
+        });
+        keys.zip(self.records_of(item)).filter_map(|(key, record)| Some((key?, record))).collect()
     }
 
-    /// The target has the records of a later leader epoch, so the count continues in it.
-    pub(super) fn enter_epoch(&mut self, EpochStart { source_offset, leader_epoch }: EpochStart) {
-        if let Some(end) = self.written_end() {
-            self.count_offsets(end.min(source_offset), leader_epoch);
-        }
-        (self.copied.position.source_offset, self.copied.position.leader_epoch) =
-            (source_offset, leader_epoch);
-        self.copied.on_moved();
-        self.window.fetch_from(&self.copied.position);
+    /// None if the item is a range without data, or a batch that can't be opened.
+    pub(super) fn records_of(&self, item: &Prepared) -> Vec<Record> {
+        let limit = self.rules.settings.decompression_limit;
+        item.batch().and_then(|batch| open(batch, limit).ok()).unwrap_or_default()
     }
 
     /// Moves the position over what the target already holds of `item`, and returns the rest.
@@ -238,12 +262,6 @@ impl Counter<'_> {
         self.copied.on_moved();
         Ok(())
     }
-}
-
-/// How many of the source offsets between the position and `end` are counted.
-fn counted_below(end: i64, position: &Position) -> i64 {
-    let all = (end - position.source_offset).max(0);
-    position.layout.as_ref().map_or(all, |layout| layout.records_in(position.source_offset..end))
 }
 
 /// The runs of the first `records` records.

@@ -61,17 +61,6 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         Beyond::Records(written) => written,
         Beyond::Truncated { missing } => return EndVerdict::truncated(position, missing),
     };
-    if basis == SequenceBasis::Exact && tail.committed_end > position.target_offset {
-        let detail = format!(
-            "the target has lost the latest position of this partition, but not the records that were committed with it: its offsets {} \
-             to {} are copies from source offset {} on. Run `strait repair recopy`, or run `strait repair reset` with \
-             `--to-offset` and the first source offset that the target lacks, or with `--to-earliest` to copy all records",
-            position.target_offset,
-            tail.committed_end - 1,
-            position.source_offset
-        );
-        return EndVerdict::Stop(PartitionState::Diverged { detail });
-    }
     let records: i64 = written.iter().map(|(_, records)| records).sum();
     let is_replicated = tail.extent.is_none_or(|extent| extent.leader_end <= tail.log_end);
     // Markers have no sequence. If the target has lost some, those behind an early batch can make up for them.
@@ -187,22 +176,6 @@ mod tests {
         };
         assert!(matches!(verdict(50), EndVerdict::Count(uncounted) if uncounted.total() == 10));
         assert!(matches!(verdict(56), EndVerdict::SearchLog), "six of the records may be another writer's");
-    }
-
-    #[test]
-    fn committed_records_beyond_the_position_are_not_copied_again() {
-        let position = Position::resuming_at(Default::default(), 100, 100);
-        let verdict = |committed_end| {
-            judge(
-                &position,
-                SequenceBasis::Exact,
-                &TargetEnd { log_end: 151, committed_end, ..TargetEnd::default() },
-            )
-        };
-        assert!(
-            matches!(verdict(150), EndVerdict::Stop(PartitionState::Diverged { detail }) if detail.contains("100 to 149"))
-        );
-        assert!(matches!(verdict(100), EndVerdict::Count(_)), "the later records were aborted");
     }
 
     #[test]

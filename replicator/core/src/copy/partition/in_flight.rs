@@ -12,6 +12,8 @@ use crate::rewrite::{Prepared, PreparedKind, SourceOffsets, SourceRun};
 #[derive(Debug)]
 pub(super) struct Sent {
     pub(super) origin: Origin,
+    /// It is set when the batch is stamped.
+    pub(super) producer_id: i64,
     pub(super) records: i64,
     pub(super) size: usize,
     pub(super) source_base: i64,
@@ -29,6 +31,7 @@ impl Sent {
         let records = item.records();
         Self {
             origin: item.origin,
+            producer_id: -1,
             records,
             size: batch.size(),
             source_base: item.source_base,
@@ -45,6 +48,7 @@ impl Sent {
         let offset = position.source_offset;
         Self {
             origin: Origin::SOURCE,
+            producer_id: -1,
             records: 0,
             size: 0,
             source_base: offset,

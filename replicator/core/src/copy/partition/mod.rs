@@ -9,7 +9,7 @@
 //! | `Copied` | the position and its offset map | never |
 //! | `Writer` | `Appending` or `SameOffsets`, with what each knows of the target | never |
 //! | `Attempts` | failures in a row, and their cause | when the target accepts a batch |
-//! | `SourceHistory` | a truncation of the source | when the partition has moved back |
+//! | `Continuity` | the proof of the source's log, and a truncation | never |
 //! | `InFlight` | batches without an outcome | with their outcomes |
 //! | `Recovery` | when the target's end is read | with an `EndVerdict` |
 //! | `Window` | everything between the position and the fetch offset | with any failure |
@@ -20,8 +20,8 @@
 mod appending;
 // Failures in a row.
 mod attempts;
-// Whether the source still has what the target holds beyond the position.
-mod comparison;
+// Whether the source still has what was fetched.
+mod continuity;
 // The position and its offset map.
 mod copied;
 // Fetched records that the target holds already.
@@ -38,14 +38,14 @@ mod late_requests;
 mod outcome;
 // Recovering, running and stopped.
 mod phase;
+// Whether the target has what the position and the sequences say.
+mod read_back;
 // The public type, which connects the others.
 mod replicator;
 // Settings and rules.
 mod rules;
 // The writer that puts every record at its source offset.
 mod same_offsets;
-// Truncations of the source's log.
-mod source_history;
 // What the target holds beyond the position.
 mod uncounted;
 // The state of a running partition.
@@ -54,14 +54,15 @@ mod window;
 mod writer;
 
 pub use appending::{DEFAULT_PRODUCER_EXPIRATION_MS, old_after_ms};
-pub use comparison::{AtTarget, TargetRecord};
 pub use late_requests::UnansweredRequests;
 pub use outcome::{BatchOutcome, Outgoing, Progress, RefusedRecord, Wants};
+pub use read_back::TargetRead;
 pub use replicator::{EndEffect, PartitionReplicator};
 pub use rules::{Delivery, Settings, WriteRules};
 pub(super) use same_offsets::is_filler_batch;
 pub use same_offsets::{
-    Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,
+    Abilities, LARGE_HOLE, LARGE_LEADING_HOLE, Round, RoundOutcome, RoundRoom, SameOffsetRules, filled_batch,
+    filler_batch, is_hole_filler, marker_epoch,
 };
 pub use window::RequestRoom;
 

@@ -45,6 +45,8 @@ pub(super) struct Rules {
     pub(super) write: WriteRules,
     /// The hash of the filter that fetched batches have passed.
     pub(super) filter_hash: i32,
+    /// Clients have moved between the two clusters, so the target's log has records of its own.
+    pub(super) is_standby: bool,
     /// The target may expire a producer at any moment if its last batch is older than this.
     pub(super) old_before_ms: i64,
     /// The end of what can be fetched.
@@ -64,6 +66,7 @@ impl Rules {
             settings,
             write: WriteRules { source_is_compacted: false, coalesce },
             filter_hash: position.filter_hash,
+            is_standby: false,
             old_before_ms: i64::MIN,
             source_end: position.source_offset,
             cuts: position.noticed_loss.at_source.iter().map(|truncation| truncation.offset).collect(),

@@ -32,12 +32,9 @@ const RULES: WriteRules = WriteRules {
     },
 };
 
-const TRANSACTIONAL: i64 = 9;
-
 fn identities() -> Identities {
     let mut identities = Identities::new(Identity { producer_id: 7, producer_epoch: 0 });
     identities.set(Origin(1), Identity { producer_id: 8, producer_epoch: 0 });
-    identities.add_earlier_transactional(TRANSACTIONAL);
     identities
 }
 
@@ -64,13 +61,9 @@ fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
     replicator.take_outgoing(&identities())
 }
 
-/// Fetches a batch of which the target holds records. In a new leader epoch the target confirms the first one.
+/// Fetches a batch of which the target holds records.
 fn fetch_again(replicator: &mut PartitionReplicator, item: &Prepared) {
     replicator.on_fetched(vec![item.clone()], item.source_next);
-    if replicator.poll_comparison().is_some() {
-        replicator.on_target_record(replicator.generation(), &AtTarget::Deleted);
-        replicator.on_fetched(vec![item.clone()], item.source_next);
-    }
 }
 
 /// The batch as the target receives it.
@@ -381,11 +374,6 @@ fn sequences_are_taken_over_after_copying_at_least_once() {
     assert_eq!(replicator.position().sequences.get(Origin::SOURCE), Sequence::from_offset(20));
     let found = replicator.map().locate(crate::offsets::Upstream::offset(30));
     assert!(matches!(found, crate::offset_map::Located::Known(crate::offset_map::Translation::Exact(_))));
-}
-
-#[test]
-fn an_empty_response_does_not_show_that_the_target_has_compacted_a_record() {
-    assert!(AtTarget::find(Bytes::new(), 7, &identities(), SETTINGS.decompression_limit).is_err());
 }
 
 // A broker's rules against the machine, by seed.

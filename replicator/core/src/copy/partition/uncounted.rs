@@ -53,10 +53,15 @@ impl Uncounted {
         }
     }
 
-    /// Looks the records up in a layout. Returns how many others must have been written between them.
-    pub(super) fn locate(&mut self, layout: &Layout, from: i64) -> i64 {
-        self.layout_end = Some(layout.end_of(from, self.records.clone()));
-        layout.missing_among(from, self.records.clone())
+    /// Looks the records up in a layout, which adds those that must have been written between them.
+    pub(super) fn locate(&mut self, layout: &Layout, from: i64) {
+        let (end, written) = layout.locate(from, &self.records);
+        self.layout_end = Some(end);
+        for (origin, records) in written {
+            let records = records.max(self.of(origin));
+            self.records.retain(|(known, _)| *known != origin);
+            self.records.push((origin, records));
+        }
     }
 
     /// `None` unless the layout has the source offsets of records that remain to be counted off.
@@ -75,18 +80,6 @@ impl Uncounted {
     /// Whether records that came from a third cluster were found.
     pub(super) fn has_other_origins(&self) -> bool {
         self.records.iter().any(|(origin, _)| *origin != Origin::SOURCE)
-    }
-
-    /// Where the target has the record of an origin that comes `index` records after the position. `None` if no record of that origin
-    /// is left, and -1 if the search of the target's log did not reach it.
-    pub(super) fn target_offset(&self, origin: Origin, index: i64, position: &Position) -> Option<i64> {
-        if self.of(origin) <= 0 {
-            return None;
-        }
-        let Some(batches) = &self.batches else { return Some(position.target_offset + index) };
-        let run = SourceRun { source_base: 0, index, count: 1 };
-        let found = find(batches, origin, position.sequences.get(origin), &run);
-        Some(found.and_then(|runs| runs.first().map(|run| run.target_base)).unwrap_or(-1))
     }
 
     /// The target holds these runs of an origin, which follow the position. The caller moves the source offset.

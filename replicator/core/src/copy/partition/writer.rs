@@ -166,13 +166,15 @@ impl Writer {
             return same.on_counted(written, tail, copied, rules);
         }
         let Position { source_offset, target_offset, layout, .. } = &copied.position;
-        // The target forgets the producer of old records soon, so nothing counts those that it has removed too. They are written again.
-        let removed = match (layout, tail.extent) {
-            (Some(_), Some(extent)) if tail.sequences.is_empty() => extent.log_start - target_offset,
+        match (layout, tail.extent) {
+            // The target has deleted offsets beyond the position, and forgotten the flow's producer. Those may have had markers or
+            // other writers' records, so counting them could skip records.
+            (Some(_), Some(extent)) if tail.sequences.is_empty() => {
+                copied.add_repeated(extent.log_start - target_offset)
+            }
             (Some(layout), _) => written.locate(layout, *source_offset),
-            (None, _) => 0,
-        };
-        copied.add_repeated(removed);
+            (None, _) => {}
+        }
         if written.total() == 0 {
             copied.position.target_offset = copied.position.target_offset.max(tail.log_end);
         }

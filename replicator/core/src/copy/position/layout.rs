@@ -3,7 +3,7 @@
 //! After a crash, the target only tells how many records it has beyond the position. Counting them at the source fails once compaction
 //! or retention has removed some. A layout is stored with the position before those records are sent, so it can be counted instead.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -41,37 +41,23 @@ impl Layout {
         self.spans(offsets).map(|(_, span)| span.end - span.start).sum()
     }
 
-    /// The offset behind the first records from an offset on, of which each origin has the given number.
-    pub(in crate::copy) fn end_of(&self, from: i64, mut records: Vec<(Origin, i64)>) -> i64 {
-        let mut end = from;
+    /// The first records from an offset on, of which the target has the given number for each origin: the offset behind them, and
+    /// how many each origin has written. That is more if the target has removed its last batches before those of another origin.
+    pub(in crate::copy) fn locate(&self, from: i64, found: &[(Origin, i64)]) -> (i64, Vec<(Origin, i64)>) {
+        let (mut end, mut written) = (from, BTreeMap::<Origin, i64>::new());
         for (origin, span) in self.spans(from..i64::MAX) {
-            let Some((_, left)) = records.iter_mut().find(|(of, left)| *of == origin && *left > 0) else {
-                break;
-            };
-            let count = (span.end - span.start).min(*left);
-            (end, *left) = (span.start + count, *left - count);
-            if end < span.end {
+            let left = |(of, records): &(Origin, i64)| (records - written.get(of).unwrap_or(&0)).max(0);
+            let (own, all): (i64, i64) =
+                (found.iter().filter(|(of, _)| *of == origin).map(left).sum(), found.iter().map(left).sum());
+            let length = span.end - span.start;
+            let count = if all > own && span.end < i64::MAX { length } else { length.min(own) };
+            if count == 0 {
                 break;
             }
+            end = span.start + count;
+            *written.entry(origin).or_default() += count;
         }
-        end
-    }
-
-    /// How many records precede the last of the given ones without being among them. The target has had these too, but its cleaner may
-    /// have removed the last batch of their origin.
-    pub(in crate::copy) fn missing_among(&self, from: i64, mut records: Vec<(Origin, i64)>) -> i64 {
-        let mut missing = 0;
-        for (origin, span) in self.spans(from..i64::MAX).filter(|(_, span)| span.end < i64::MAX) {
-            let mut length = span.end - span.start;
-            if let Some((_, left)) = records.iter_mut().find(|(of, _)| *of == origin) {
-                (length, *left) = ((length - *left).max(0), (*left - length).max(0));
-            }
-            if records.iter().all(|(_, left)| *left == 0) {
-                break;
-            }
-            missing += length;
-        }
-        missing
+        (end, written.into_iter().collect())
     }
 
     /// Whether these are the first records from an offset on.
@@ -166,16 +152,19 @@ mod tests {
     }
 
     #[test]
-    fn a_number_of_records_ends_behind_the_last_of_them() {
-        for (own, others, end) in [(0, 0, 10), (2, 0, 12), (3, 0, 16), (3, 1, 17), (3, 9, 28), (1, 4, 11)] {
-            assert_eq!(layout().end_of(10, vec![(Origin::SOURCE, own), (NORTH, others)]), end);
-        }
-    }
-
-    #[test]
-    fn records_before_those_of_another_origin_are_missing_if_nothing_counts_them() {
-        for (own, others, missing) in [(0, 0, 0), (1, 0, 0), (3, 9, 0), (1, 4, 2), (0, 1, 3)] {
-            assert_eq!(layout().missing_among(10, vec![(Origin::SOURCE, own), (NORTH, others)]), missing);
+    fn records_before_those_of_another_origin_were_written_even_if_the_target_has_removed_them() {
+        for (found, end, written) in [
+            ([0, 0], 10, vec![]),
+            ([2, 0], 12, vec![2]),
+            ([3, 0], 16, vec![3]),
+            ([3, 1], 17, vec![3, 1]),
+            ([3, 9], 28, vec![3, 9]),
+            ([1, 4], 23, vec![3, 4]),
+            ([0, 1], 17, vec![3, 1]),
+        ] {
+            let of_origins =
+                |counts: &[i64]| Vec::from_iter([Origin::SOURCE, NORTH].into_iter().zip(counts.to_vec()));
+            assert_eq!(layout().locate(10, &of_origins(&found)), (end, of_origins(&written)));
         }
     }
 

@@ -32,6 +32,12 @@ pub(crate) enum TruncationKind {
     ReplacedEarlier,
 }
 
+impl Truncation {
+    pub(crate) fn somewhere_before(offset: i64) -> Self {
+        Self { offset, leader_epoch: -1, kind: TruncationKind::ReplacedEarlier }
+    }
+}
+
 impl NoticedLoss {
     /// After a loss at the target: the offset from which on nothing of the earlier copy is left.
     pub fn kept_end(self) -> Option<i64> {

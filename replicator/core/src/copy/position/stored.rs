@@ -22,11 +22,13 @@ impl Position {
             sequences: sequences.collect(),
             map: self.map.clone(),
             remote_topic: self.remote_topic.clone(),
-            accepted_fetch: self.accepted_fetch.filter(|(offset, _)| *offset == self.source_offset),
+            fingerprint: self.fingerprint.map(Box::new),
+            target_fingerprint: self.target_fingerprint,
             sequence_shift: self.sequence_shift.value(),
             filter_hash: self.filter_hash,
             producer_serial: self.producer_serial,
             has_late_requests: self.has_late_requests,
+            is_redirected: self.is_redirected,
             layout: self.layout.as_ref().map(|layout| layout.encode(origins)).unwrap_or_default(),
             outlives_source: self.outlives_source,
             noticed_loss: self.noticed_loss,
@@ -45,7 +47,8 @@ impl Position {
             source_topic_id: stored.source_topic_id,
             remote_topic: stored.remote_topic.clone(),
             leader_epoch: stored.leader_epoch,
-            accepted_fetch: stored.accepted_fetch,
+            fingerprint: stored.fingerprint.as_deref().copied(),
+            target_fingerprint: stored.target_fingerprint,
             source_offset: stored.source_offset,
             sequences: sequences.collect(),
             sequence_shift: Sequence::from_offset(stored.sequence_shift.into()),
@@ -53,6 +56,7 @@ impl Position {
             target_offset: stored.target_offset,
             producer_serial: stored.producer_serial,
             has_late_requests: stored.has_late_requests,
+            is_redirected: stored.is_redirected,
             layout: Layout::decode(&stored.layout, origins),
             outlives_source: stored.outlives_source,
             noticed_loss: stored.noticed_loss,
@@ -125,7 +129,7 @@ impl StoredPosition {
         {
             return None;
         }
-        let mut passed = Self { source_offset, leader_epoch: -1, ..self.clone() };
+        let mut passed = Self { source_offset, leader_epoch: -1, fingerprint: None, ..self.clone() };
         // Without sequences, a flow takes everything behind its target offset for records that it may write twice.
         if alignment.is_some() || self.sequences.is_empty() {
             passed.target_offset =
@@ -155,7 +159,7 @@ mod tests {
     use strait_wire::ids::Uuid;
 
     use super::*;
-    use crate::copy::LateRange;
+    use crate::copy::{LateRange, TargetFingerprint};
 
     fn origins() -> Vec<String> {
         vec!["east".to_owned()]
@@ -173,7 +177,8 @@ mod tests {
                 has_late_requests: has_all,
                 layout: has_layout.then(Layout::default),
                 outlives_source: has_all,
-                accepted_fetch: has_all.then_some((offset, 0)),
+                is_redirected: has_all,
+                target_fingerprint: has_all.then_some(TargetFingerprint { offset, producer_id: None }),
                 ..Position::beginning_at(Uuid::ZERO, offset)
             };
             let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());

@@ -34,13 +34,13 @@ pub(in crate::state_record) fn position(input: &mut Reader<'_>) -> Result<Stored
         sequences: sequences.into_iter().map(|(origin, sequence)| (origin.to_owned(), sequence)).collect(),
         map: if input.version == 0 { Bytes::new() } else { Bytes::copy_from_slice(input.bytes()?) },
         remote_topic: fields.after("#to:").next().map(|(topic, _)| topic.into()),
-        accepted_fetch: fields
-            .after("#accepted:")
-            .find_map(|(offset, epoch)| Some((offset.parse().ok()?, epoch))),
+        fingerprint: None,
+        target_fingerprint: None,
         sequence_shift: fields.value("#shift"),
         filter_hash: fields.value("#filter"),
         producer_serial: 0,
         has_late_requests: false,
+        is_redirected: false,
         // In a stretch, records with consecutive offsets followed a transaction. Its `#marker` is found like another writer's.
         layout: if fields.has("#stretch") { Layout::default().encode(&[]) } else { Bytes::new() },
         outlives_source: fields.has("#outlives"),

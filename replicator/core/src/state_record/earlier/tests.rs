@@ -50,7 +50,7 @@ fn each_entry_among_the_sequences_becomes_its_field_and_is_stored_again() {
             vec![("#to:east.orders", 1)],
             StoredPosition { remote_topic: Some("east.orders".into()), ..plain() },
         ),
-        (vec![("#accepted:256", 0)], StoredPosition { accepted_fetch: Some((256, 0)), ..plain() }),
+        (vec![("#accepted:256", 0)], plain()),
         (
             vec![("#shift", 9), ("#filter", -4)],
             StoredPosition { sequence_shift: 9, filter_hash: -4, ..plain() },

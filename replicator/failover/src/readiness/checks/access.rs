@@ -5,44 +5,23 @@ use crate::readiness::facts::{Credential, Facts, ReverseFlow};
 use crate::readiness::text::{between, counted, some_of};
 use crate::way_back::WayBack;
 
-/// A writer of before is a warning only.
-const RECENT_MS: i64 = 10 * 60 * 1_000;
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
 /// Certificates that end sooner are a warning, then a failure.
 const ENDING_WARNING_MS: i64 = 30 * DAY_MS;
 const ENDING_FAILURE_MS: i64 = 7 * DAY_MS;
 
 pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
-    let writers = match &facts.other_writers {
-        Ok(writers) => writers,
-        Err(reason) => {
-            findings.unknown("which producers write to the remote topics is", reason);
-            return String::new();
-        }
-    };
-    for writer in writers {
-        let who = match writer.producer_id {
-            Some(id) => format!("producer id {id}"),
-            None => "a producer without idempotence".to_owned(),
-        };
-        let place = format!("{}-{}", writer.remote_topic, writer.partition);
-        let found = format!("{who} wrote to {place}, {} ago", between(writer.at_ms, facts.now_ms));
-        if writer.is_copied_back {
-            findings.warning(found, "nothing, if applications are meant to write to both clusters: other flows copy those records to the source");
-        } else if facts.now_ms - writer.at_ms < RECENT_MS {
-            findings.failure(
-                found,
-                "stop that producer, and deny WRITE on remote topics to everybody but Strait; the two clusters no longer hold the same records. \
-                 If it was the former replicator, wait until its last write is ten minutes old",
-            );
-        } else {
-            findings.warning(
-                found,
-                "compare both clusters with `strait flow verify`, because the target holds records that the source lacks",
-            );
-        }
+    let flow = &facts.flow;
+    for (topic, partition, offset) in &facts.stray_records {
+        findings.failure(
+            format!("another producer wrote to the copy of {topic}-{partition}, from offset {offset} on"),
+            format!(
+                "stop that producer, and deny WRITE on remote topics to everybody but Strait; then save its records, and run \
+                 `strait repair accept {flow} {topic}`"
+            ),
+        );
     }
-    "only Strait writes to remote topics".to_owned()
+    "the audit knows of no other writer at the target".to_owned()
 }
 
 pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {

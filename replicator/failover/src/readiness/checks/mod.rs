@@ -98,6 +98,7 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
         Check::RemoteTopics => topics::remote_topics(facts, &mut findings),
         Check::Lag => copy::lag(facts, &mut findings),
         Check::Partitions => copy::partitions(facts, &mut findings),
+        Check::Losses => copy::losses(facts, &mut findings),
         Check::Groups => synced::groups(facts, &mut findings),
         Check::Permissions => synced::permissions(facts, &mut findings),
         Check::Schemas => synced::schemas(facts, &mut findings),

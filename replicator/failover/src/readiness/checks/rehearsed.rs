@@ -22,7 +22,8 @@ pub(super) fn verification(facts: &Facts, findings: &mut Findings) -> String {
             false => format!(" in {}", some_of(summary.differences_by_topic.keys())),
         };
         let fix = format!(
-            "look at the differences, repair the copy, and compare all records again with `strait flow verify {flow}`"
+            "look at the differences, repair the copy, and compare all records again with `strait flow verify {flow}`; to keep \
+             a topic as it is, run `strait repair accept {flow} TOPIC`"
         );
         findings.failure(
             format!(

@@ -33,11 +33,11 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         }
         if alignment.last_copy.is_some() {
             let found = format!(
-                "the offset gaps of the compacted partition {topic}-{partition} are filled with duplicate \
-                 records that the target's log cleaner has not removed yet"
+                "the offset gaps of the compacted partition {topic}-{partition} are filled with Strait's \
+                 tombstones that the target's log cleaner has not removed yet"
             );
             let fix = "wait a few minutes: with sync_topic_configs, Strait shortens max.compaction.lag.ms of the remote topic until \
-                 the duplicates are gone. If the flow copies back into an original topic, set that config to 60000 yourself for this \
+                 the tombstones are gone. If the flow copies back into an original topic, set that config to 60000 yourself for this \
                  time. Lower min.compaction.lag.ms too if that keeps the log cleaner waiting";
             findings.failure(found, fix);
         }

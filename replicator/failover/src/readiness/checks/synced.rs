@@ -4,7 +4,7 @@ use strait_replicator_core::group::GroupState;
 
 use super::{Findings, changelogs};
 use crate::readiness::facts::{Facts, GroupFacts, SyncState};
-use crate::readiness::text::{between, counted};
+use crate::readiness::text::{between, counted, some_of};
 
 /// Offsets are late when several rounds and this time passed.
 const LATE_ROUNDS: i64 = 3;
@@ -133,6 +133,36 @@ fn application_acls(facts: &Facts, findings: &mut Findings) -> usize {
     granted
 }
 
+/// Checks the logins and rights of applications that neither the flow nor a move brings to the target.
+fn left_behind(facts: &Facts, findings: &mut Findings) {
+    let (access, target) = (&facts.access, &facts.target.alias);
+    match &access.missing_logins {
+        Err(reason) => {
+            findings.unknown(&format!("whether {target} has the SCRAM users of applications is"), reason)
+        }
+        Ok(logins) if !logins.is_empty() => {
+            let bits = |mechanism: i8| if mechanism == 1 { 256 } else { 512 };
+            let users = Vec::from_iter(
+                logins.iter().map(|(name, mechanism)| format!("{name} (SCRAM-SHA-{})", bits(*mechanism))),
+            );
+            findings.warning(
+                format!(
+                    "{target} lacks the SCRAM users {}, so their applications cannot log in there",
+                    some_of(&users)
+                ),
+                format!("create them at {target}, or set sync_scram_users"),
+            );
+        }
+        Ok(_) => {}
+    }
+    if !access.rights_left_behind.is_empty() {
+        findings.warning(
+            format!("{target} lacks rights that no move grants: {}", some_of(&access.rights_left_behind)),
+            format!("grant them at {target} if the applications need them there"),
+        );
+    }
+}
+
 pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
     let (mut compared, mut others) = (Vec::new(), Vec::new());
     let granted = application_acls(facts, findings);
@@ -142,6 +172,7 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
             format!("grant Strait's principal Alter on the cluster {alias}"),
         );
     }
+    left_behind(facts, findings);
     match &facts.access.still_open {
         Ok(None) => {}
         Ok(Some(reason)) => findings.warning(

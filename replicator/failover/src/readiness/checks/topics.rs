@@ -9,6 +9,15 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
         let fix = format!("`strait status {} topics` shows the reason", facts.flow);
         findings.failure(format!("topic {topic} is not copied: {reason}"), fix);
     }
+    for topic in &facts.mistaken_for_copies {
+        findings.failure(
+            format!(
+                "topic {topic} is not copied, because its name looks like that of a copy from {}",
+                facts.target.alias
+            ),
+            "name the topic in full in `topics` to copy it, or add it to `topics_exclude`",
+        );
+    }
     match &facts.selection {
         Ok(selection) => {
             for topic in &selection.missing_topics {

@@ -230,6 +230,7 @@ keys! {
             /// `markers` keep the older records of the remote partition. `fillers` are a hundred times faster, but delete them.
             retention_gap_padding: GapPadding = GapPadding::Markers, example: "\"fillers\"", is_live: true;
             /// With `offsets = "same"`, the maximum number of fillers and markers that the flow writes in a second; 0 is no limit.
+            /// It does not cover compaction holes.
             padding_rate_limit: u64 = 5_000_000, range: 0..=i64::MAX, allowed: "offsets a second; 0 sets no limit",
                 example: "1000000", is_live: true;
             /// With `offsets = "same"`, for how long a failover assumes at most that the source accepted records after Strait
@@ -245,7 +246,8 @@ keys! {
             /// topic from its start.
             on_recreated: OnLoss = OnLoss::Continue, example: "\"stop\"", is_live: true;
             /// What to do if a cluster lost records that were already copied. `stop` stops the partition. `continue` resumes
-            /// where the source's log was truncated or, if the target lost the records, copies them again.
+            /// where the source's log was truncated or, if the target lost the records, copies them again. If the target has lost
+            /// only the end of a copy, and nobody else has written there, Strait copies it again under either policy.
             on_truncated: OnLoss = OnLoss::Stop, example: "\"continue\"", is_live: true;
             /// What to do if the source replaced records that were already copied. This can follow an unclean leader election.
             /// `stop` stops the partition. `continue` copies the new records as well.

@@ -42,16 +42,15 @@ impl Flow {
 
     pub(crate) fn loss_policies(&self, topic: &str) -> LossPolicies {
         let of_topic = |setting: fn(&TopicSettings) -> Option<OnLoss>| self.of_topic(topic, setting);
+        // No repair covers heartbeats, and a partition that has stopped would abort the next move.
+        let unless_heartbeats = |policy| if topic == HEARTBEATS_TOPIC { OnLoss::Continue } else { policy };
         LossPolicies {
             on_retention_gap: of_topic(|settings| settings.on_retention_gap).unwrap_or(self.on_retention_gap),
             on_recreated: of_topic(|settings| settings.on_recreated).unwrap_or(self.on_recreated),
-            on_truncated: of_topic(|settings| settings.on_truncated).unwrap_or(self.on_truncated),
-            // No repair covers heartbeats, and a partition that has stopped would abort the next move.
-            on_diverged: of_topic(|settings| settings.on_diverged).unwrap_or(if topic == HEARTBEATS_TOPIC {
-                OnLoss::Continue
-            } else {
-                self.on_diverged
-            }),
+            on_truncated: of_topic(|settings| settings.on_truncated)
+                .unwrap_or(unless_heartbeats(self.on_truncated)),
+            on_diverged: of_topic(|settings| settings.on_diverged)
+                .unwrap_or(unless_heartbeats(self.on_diverged)),
             on_refused: self.of_topic(topic, |settings| settings.on_refused).unwrap_or(self.on_refused),
         }
     }

@@ -90,6 +90,7 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         if is_reelected {
             copied.replica = ReadReplica::default();
+            copied.replicator.doubt_source();
         }
         let moved = copied.assignment.target.leader != assignment.target.leader
             || copied.assignment.target.topic_id != assignment.target.topic_id;

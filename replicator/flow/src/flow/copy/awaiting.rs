@@ -9,7 +9,7 @@ const RETRY_TICKS: u64 = 50;
 pub(super) enum Cause {
     /// The record has this schema id, which cannot be translated yet.
     Schema(i32),
-    /// The flow that writes to the source has not deleted its fillers yet.
+    /// The flow that writes to the source has not deleted its fillers yet, or is still filling a hole.
     Padding,
 }
 
@@ -32,7 +32,7 @@ impl Awaited {
             ),
             Cause::Padding => format!(
                 "the source partition has fillers from offset {offset} on, because another flow is padding it; the copy continues when \
-                 that flow has deleted them"
+                 that flow has finished"
             ),
         }
     }

@@ -78,6 +78,9 @@ impl CopyTask {
         if result.is_ok() && side == Side::Target && self.broker(side, id).was_connected() {
             self.on_target_returned(id);
         }
+        if result.is_ok() && side == Side::Source {
+            self.doubt_source_broker(id);
+        }
         match (self.broker(side, id).on_result(result, now_ms), side) {
             (Ok(()), _) => self.follow_round_trips(),
             (Err(error), Side::Source) => {

@@ -37,6 +37,7 @@ impl CopyTask {
 
     fn on_fetch_failed(&mut self, id: i32, error: &ConnectionError) {
         self.count_source_error(error);
+        self.doubt_source_broker(id);
         self.on_source_broker_failed(id);
         self.report(format!("source broker {id}: {error}"));
     }

@@ -74,6 +74,12 @@ impl CopyTask {
         self.publisher.record_loss(entry);
     }
 
+    /// The same for a loss that a person has chosen.
+    pub(super) fn record_accepted_loss(&mut self, name: &TopicPartition, loss: Loss) {
+        let entry = Loss::accepted(self.ledger_entry(name, loss));
+        self.publisher.record_loss(entry);
+    }
+
     /// Counts and logs a loss, unless it is already known, and returns its record for the state topic.
     fn ledger_entry(&self, name: &TopicPartition, loss: Loss) -> (Key, Value) {
         let (flow, Loss { reason, first_offset, last_offset }) = (self.context.flow.id(), loss);

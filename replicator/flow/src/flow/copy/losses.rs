@@ -2,20 +2,19 @@
 
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{
-    AtTarget, EpochEnd, Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies,
-    RefusalPolicy, RejectedFetch, Suspicion,
+    AcceptedStop, EpochEnd, LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy,
+    RejectedFetch, Suspicion,
 };
 use strait_replicator_core::rewrite::Poison;
-use strait_wire::batch::DecompressionLimit;
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::list_offsets::ListOffsetsRequest;
 use tracing::warn;
 
+use super::partition::CopiedPartition;
 use super::pause::pause_if_failed;
 use super::{CopyTask, Event};
 use crate::configuration::{LossPolicies, OnLoss, OnRefused};
-use crate::partition_reader::{Leader, PartitionError, PartitionReader};
 
 /// The ends of a partition's log at the source, asked for because the source rejected a fetch.
 pub(super) struct SourceRange {
@@ -27,14 +26,6 @@ pub(super) struct SourceRange {
     was_padding: bool,
 }
 
-/// The answer to [`LossAction::ReadTargetRecord`].
-pub(super) struct TargetRecordRead {
-    index: usize,
-    generation: u64,
-    offset: i64,
-    record: Result<AtTarget, PartitionError>,
-}
-
 impl CopyTask {
     /// Gives an event of a partition to the rules.
     pub(super) fn apply_loss_rules(
@@ -42,18 +33,41 @@ impl CopyTask {
         index: usize,
         event: impl FnOnce(&mut LossRules<'_>) -> Vec<LossAction>,
     ) {
+        self.apply_rules(index, false, event);
+    }
+
+    /// The same for a person's request, whose losses nobody needs to accept.
+    pub(super) fn apply_request(
+        &mut self,
+        index: usize,
+        event: impl FnOnce(&mut LossRules<'_>) -> Vec<LossAction>,
+    ) {
+        self.apply_rules(index, true, event);
+    }
+
+    fn apply_rules(
+        &mut self,
+        index: usize,
+        is_requested: bool,
+        event: impl FnOnce(&mut LossRules<'_>) -> Vec<LossAction>,
+    ) {
         let (losses, now_ms) = (self.context.losses.clone(), self.now_ms());
-        let actions = self.with_partition(index, |copied| {
+        let decided = self.with_partition(index, |copied| {
             // The rules may move the fetch offset back, and ranges only go forward.
             copied.end_ranges();
             let (replicator, left_out) = (&mut copied.replicator, copied.rewriter.left_out());
-            let policies = policies(copied.policies);
-            losses.with_ledger(&copied.assignment.name, |ledger| {
+            let accepted = copied.accepted_stop.filter(|stop| stop.applies_to(replicator));
+            let configured = policies(copied.policies);
+            let policies = accepted.map_or(configured, |_| AcceptedStop::policies(configured));
+            let actions = losses.with_ledger(&copied.assignment.name, |ledger| {
                 event(&mut LossRules { replicator, left_out, ledger, policies, now_ms })
-            })
+            });
+            copied.accepted_stop = accepted.filter(|_| !actions.iter().any(AcceptedStop::ends_with));
+            (actions, accepted.is_some_and(|stop| stop.covers_ledger_entries))
         });
-        for action in actions.unwrap_or_default() {
-            self.carry_out(index, action);
+        let (actions, is_accepted) = decided.unwrap_or_default();
+        for action in actions {
+            self.carry_out(index, action, is_requested || is_accepted);
         }
     }
 
@@ -64,11 +78,12 @@ impl CopyTask {
         }
     }
 
-    fn carry_out(&mut self, index: usize, action: LossAction) {
+    fn carry_out(&mut self, index: usize, action: LossAction, is_accepted: bool) {
         let Some(copied) = self.copied[index].as_ref() else { return };
         let (flow, name) = (self.context.flow.id(), copied.assignment.name.clone());
         let (topic, partition) = (&name.topic, name.partition);
         match action {
+            LossAction::Record(loss) if is_accepted => self.record_accepted_loss(&name, loss),
             LossAction::Record(loss) => self.record_loss(&name, loss),
             LossAction::StorePosition => {
                 self.publisher.store_position(index, &mut self.copied);
@@ -77,9 +92,7 @@ impl CopyTask {
             LossAction::SetAside { loss, to_dead_letter_topic, cause } => {
                 self.set_aside(index, loss, to_dead_letter_topic.then_some(cause));
             }
-            LossAction::ReadTargetRecord { offset, generation } => {
-                self.read_target_record(index, offset, generation);
-            }
+            LossAction::ReadTarget(read) => self.read_target(index, read),
             LossAction::ReportStop(cause) => self.say_stopped(index, cause),
             LossAction::ReportRepeats(repeated) => warn!(
                 flow,
@@ -102,6 +115,7 @@ impl CopyTask {
                 if copied.replicator.position().target_offset > 0 {
                     self.suspect_target(index, Suspicion::Truncated(kept_end));
                 }
+                self.copied[index].iter_mut().for_each(CopiedPartition::on_copied_again);
             }
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }
@@ -166,45 +180,6 @@ impl CopyTask {
         }
     }
 
-    fn read_target_record(&mut self, index: usize, offset: i64, generation: u64) {
-        let Some(assignment) = self.copied[index].as_ref().map(|copied| &copied.assignment) else { return };
-        let (target, partition) = (&assignment.target, assignment.name.partition);
-        let reader = PartitionReader::new(self.context.target.clone(), target.topic.clone(), partition);
-        let leader = Leader { id: target.leader, topic_id: target.topic_id };
-        let (identities, limit) =
-            (self.context.identities.clone(), self.context.settings.decompression_limit);
-        self.events.push(Box::pin(async move {
-            let record = stored_record(&reader, &leader, offset, &identities, limit).await;
-            Event::TargetRecord(Box::new(TargetRecordRead { index, generation, offset, record }))
-        }));
-    }
-
-    pub(super) fn on_target_record(&mut self, read: TargetRecordRead) {
-        let (TargetRecordRead { index, generation, offset, record }, now_ms) = (read, self.now_ms());
-        match record {
-            Ok(record) => {
-                self.with_partition(index, |copied| {
-                    if copied.replicator.on_target_record(generation, &record) {
-                        let assignment = &copied.assignment;
-                        warn!(
-                            topic = %assignment.target.topic, partition = assignment.name.partition, offset,
-                            "cannot check whether the source partition was truncated: the check compares a source record with its copy, \
-                             and the target no longer has the copy at this offset"
-                        );
-                    }
-                });
-            }
-            Err(error) => {
-                let detail = format!("target: {error}");
-                self.report(&detail);
-                let state = PartitionState::Unreachable { detail };
-                self.with_partition(index, |copied| {
-                    copied.replicator.on_target_record_failed(generation, state, now_ms);
-                });
-            }
-        }
-    }
-
     /// The target does not take a single record of the source.
     pub(super) fn on_record_refused(&mut self, index: usize) {
         self.apply_loss_rules(index, |rules| rules.on_record_refused());
@@ -233,24 +208,6 @@ fn policies(configured: LossPolicies) -> Policies {
             OnRefused::Skip => RefusalPolicy::Skip,
             OnRefused::DeadLetter => RefusalPolicy::DeadLetter,
         },
-    }
-}
-
-/// The record at an offset of the target, unless retention or compaction has removed it.
-pub(super) async fn stored_record(
-    reader: &PartitionReader,
-    leader: &Leader,
-    offset: i64,
-    identities: &Identities,
-    limit: DecompressionLimit,
-) -> Result<AtTarget, PartitionError> {
-    // A broker returns one batch however few bytes are asked for.
-    match reader.fetch(leader, offset, 1).await {
-        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => Ok(AtTarget::Deleted),
-        fetched => {
-            let bytes = fetched?.records.unwrap_or_default().into_bytes();
-            AtTarget::find(bytes, offset, identities, limit).map_err(|error| reader.batch(offset, error))
-        }
     }
 }
 

@@ -44,6 +44,8 @@ mod pool;
 mod produce;
 // How long the target remembers a producer.
 pub(super) mod producer_expiry;
+// Proofs that both logs still lead up to the positions.
+mod proofs;
 // Positions on their way to the state topic.
 mod publishing;
 // How fast a count grows.
@@ -82,7 +84,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
     Abilities, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings,
-    Side, Suspicion, UnansweredRequests, Verdicts, Wants,
+    Side, Suspicion, TargetRead, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shared_limit::SharedLimit;
@@ -90,9 +92,9 @@ use strait_replicator_core::shares::Shard;
 use strait_replicator_core::token_bucket::TokenBucket;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
-use strait_wire::message::fetch::FetchResponse;
+use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use strait_wire::message::produce::ProduceResponse;
-use tokio::sync::{Mutex, Notify, mpsc, watch};
+use tokio::sync::{Mutex, Notify, Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
@@ -116,17 +118,16 @@ use fetch::{
     RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads, TopicAdmissions, UnknownProducers,
 };
 use loss_records::SetAside;
-use losses::{SourceRange, TargetRecordRead};
+use losses::SourceRange;
 use map_chunks::{MapChunks, Stored};
 use offset_syncs::OffsetSyncs;
 use partition::CopiedPartition;
 use produce::TargetSide;
-pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
 
 use open_transactions::OpenTransaction;
 use status::{Shown, Totals};
-use target_end::{EndsRead, TAILS_AT_ONCE};
+use target_end::{EndError, EndsRead, TAILS_AT_ONCE};
 
 /// Between looks at what waits for time only.
 const TICK: Duration = Duration::from_millis(100);
@@ -231,7 +232,7 @@ enum Event {
     OpenTransactions(Vec<OpenTransaction>),
     LogStarts(Vec<deletions::LogStart>),
     Deleted(Vec<deletions::Deleted>),
-    TargetRecord(Box<TargetRecordRead>),
+    TargetRead(usize, TargetRead, Box<Result<PartitionData, EndError>>),
 }
 
 /// The partitions that have changed since each of these was published.
@@ -272,6 +273,9 @@ pub(super) struct CopyTask {
     owners: Rc<Mutex<StateView>>,
     /// Partitions for which the loss rules can continue.
     needing_loss_rules: BTreeSet<usize>,
+    /// Partitions whose proofs wait for their turn.
+    wanting_turns: Changed,
+    target_reads: Rc<Semaphore>,
     /// Requests of operators that were carried out, until the state topic has their result.
     requests_in_write: BTreeMap<usize, Request>,
     budget: Budget,
@@ -335,6 +339,8 @@ impl CopyTask {
             publisher: PositionPublisher::default(),
             owners: Rc::new(Mutex::new(StateView::of_owners())),
             needing_loss_rules: BTreeSet::new(),
+            wanting_turns: Changed::default(),
+            target_reads: Rc::new(Semaphore::new(proofs::TARGET_READS_AT_ONCE)),
             requests_in_write: BTreeMap::new(),
             usage: Usage::default(),
             range_requests: 0,
@@ -516,7 +522,7 @@ impl CopyTask {
             Event::OpenTransactions(found) => self.on_open_transactions(found),
             Event::LogStarts(starts) => self.on_log_starts(starts),
             Event::Deleted(deleted) => self.on_deleted(deleted),
-            Event::TargetRecord(read) => self.on_target_record(*read),
+            Event::TargetRead(index, read, result) => self.on_target_read(index, read, *result),
         }
     }
 
@@ -580,6 +586,8 @@ impl CopyTask {
         let wanted = copied.wanted();
         if wanted.is_none() {
             source.absent.insert(index);
+        } else if copied.replicator.wants_turn() {
+            self.wanting_turns.insert(index);
         }
         if wanted_before != wanted {
             if wanted_before.is_none() {
@@ -625,6 +633,7 @@ impl CopyTask {
         self.follow_round_trips();
         self.refill_rate_limits();
         self.refresh_recovering();
+        self.give_turns();
         self.show_when_due();
         self.publish_when_due();
         self.publish_offset_syncs();

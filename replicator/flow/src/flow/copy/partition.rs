@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use strait_failover::verification::{Began, Beginning};
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
-    BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, PendingDeletions, Position,
-    ReadReplica, Settings, SourceLog, StateName, Suspicion, WriteRules,
+    AcceptedStop, BatchProducer, EmptiedTarget, FetchPosition, Intake, PartitionReplicator, PartitionState,
+    PendingDeletions, Position, ReadReplica, Settings, SourceLog, StateName, Suspicion, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{Editor, RewriteRules, Rewriter, Timestamps};
@@ -70,6 +71,7 @@ pub(in crate::flow) struct CopiedPartition {
     pub(super) continued_in_epoch: i32,
     /// What happens when records of it are lost or refused.
     pub(in crate::flow) policies: LossPolicies,
+    pub(super) accepted_stop: Option<AcceptedStop>,
     /// The table of `topic_settings` that limits its rate.
     pub(in crate::flow) rate_limit: Option<usize>,
     /// That limit holds it back now.
@@ -81,6 +83,7 @@ pub(in crate::flow) struct CopiedPartition {
     /// What a person asked for; nothing is fetched until it is done.
     pub(in crate::flow) request: Option<Request>,
     caught_up: CaughtUp,
+    began: Began,
     /// Since when an open transaction is all that is ahead, and the state that says so.
     pub(in crate::flow) blocked_since_ms: Option<u64>,
     pub(in crate::flow) blocked: Option<PartitionState>,
@@ -117,9 +120,11 @@ impl CopiedPartition {
         let remote_topic = Some(assignment.target.topic.as_str().into());
         let (position, rules) =
             (Position { remote_topic, ..assignment.position.clone() }, rules(&assignment, flow));
+        let is_refilling = matches!(position.emptied, Some(EmptiedTarget::RefillBetween(_, end)) if position.source_offset < end);
         let keeps_offsets = flow.keeps_offsets(&assignment.name.topic);
         let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
         replicator.set_rules(write_rules(&assignment, &rules));
+        replicator.doubt_source();
         let (mut rewriter, record_rules) = (Rewriter::new(rules), flow.record_rules(&assignment.name.topic));
         replicator.set_filter_hash(record_rules.filter_hash());
         *rewriter.editor() = Editor::new(record_rules);
@@ -148,12 +153,14 @@ impl CopiedPartition {
             awaited: None,
             deletions: PendingDeletions::default(),
             policies: flow.loss_policies(&assignment.name.topic),
+            accepted_stop: None,
             rate_limit: flow.rate_limit_of(&assignment.name.topic),
             is_throttled: false,
             is_paused: flow.is_paused(&assignment.name.topic, assignment.name.partition),
             poison: None,
             request: None,
             caught_up: CaughtUp::new(now_ms),
+            began: began_at(&position, 0, is_refilling),
             blocked_since_ms: None,
             blocked: None,
             is_setting_aside: false,
@@ -162,6 +169,11 @@ impl CopiedPartition {
             traffic: traffic.begin(&assignment.name.topic, assignment.name.partition),
             assignment,
         }
+    }
+
+    /// The target has lost its newest copies, and the position has gone back.
+    pub(super) fn on_copied_again(&mut self) {
+        self.began = began_at(self.replicator.position(), self.began.number.wrapping_add(1), true);
     }
 
     /// Follows what the planner found.
@@ -185,7 +197,10 @@ impl CopiedPartition {
     pub(in crate::flow) fn follow(&mut self, assignment: &Assignment, flow: &Flow) {
         self.rewriter.set_rules(rules(assignment, flow));
         self.replicator.set_rules(write_rules(assignment, self.rewriter.rules()));
-        self.is_paused = flow.is_paused(&assignment.name.topic, assignment.name.partition);
+        let is_paused = flow.is_paused(&assignment.name.topic, assignment.name.partition);
+        if std::mem::replace(&mut self.is_paused, is_paused) && !is_paused {
+            self.began = began_at(self.replicator.position(), self.began.number.wrapping_add(1), false);
+        }
         self.policies = flow.loss_policies(&assignment.name.topic);
         self.rate_limit = flow.rate_limit_of(&assignment.name.topic);
     }
@@ -203,7 +218,7 @@ impl CopiedPartition {
         self.session_offset().map(|fetch_offset| FetchPosition {
             fetch_offset,
             current_leader_epoch: self.assignment.source.leader_epoch,
-            last_fetched_epoch: self.replicator.compared_epoch(self.assignment.source.leader_epoch),
+            last_fetched_epoch: self.replicator.fetched_epoch(),
         })
     }
 
@@ -228,7 +243,8 @@ impl CopiedPartition {
 
     pub(super) fn end_outdated_ranges(&mut self) {
         let (leadership, is_halted) = (self.leadership(), self.is_paused || self.request.is_some());
-        self.ranges.take_if(|ranges| is_halted || ranges.valid_in != leadership);
+        let is_proven = self.replicator.is_source_proven();
+        self.ranges.take_if(|ranges| is_halted || !is_proven || ranges.valid_in != leadership);
     }
 
     fn leadership(&self) -> (i32, i32, u64) {
@@ -257,7 +273,6 @@ impl CopiedPartition {
         }
         if is_current && data.preferred_read_replica < 0 {
             self.continued_in_epoch = self.assignment.source.leader_epoch;
-            self.replicator.set_accepting_epoch(self.continued_in_epoch);
         }
     }
 
@@ -330,6 +345,9 @@ impl CopiedPartition {
         let place = (name.topic.as_str(), name.partition);
         let mut status = PartitionStatus::new(place, &self.assignment.target.topic, position, end, level_at);
         status.target_offset = Some(self.replicator.position().target_offset);
+        status.map = Some(self.replicator.map().outline(self.replicator.position().target_offset));
+        status.compacted = self.assignment.delete_retention_ms.map(|retention_ms| (retention_ms, self.began));
+        status.awaits_acceptance = AcceptedStop::of(&self.replicator).is_some();
         if let PartitionState::BlockedByTransaction { since_ms, .. } = state {
             let hidden_records = (self.source.high_watermark - self.source.end).max(0);
             status.behind_transaction = Some(BehindTransaction { since_ms: *since_ms, hidden_records });
@@ -355,6 +373,15 @@ impl CopiedPartition {
     }
 }
 
+fn began_at(position: &Position, number: u32, is_again: bool) -> Began {
+    let cause = match position.target_offset {
+        0 => Beginning::Afresh,
+        _ if is_again => Beginning::Again,
+        _ => Beginning::Resumed,
+    };
+    Began { source_offset: position.source_offset, cause, number }
+}
+
 fn write_rules(assignment: &Assignment, rewrite: &RewriteRules) -> WriteRules {
     WriteRules {
         source_is_compacted: assignment.source_is_compacted,
@@ -374,6 +401,7 @@ fn rules(assignment: &Assignment, flow: &Flow) -> RewriteRules {
             .unwrap_or(by_default.target_max_message_bytes),
         is_limit_assumed: assignment.target_max_message_bytes.is_none(),
         target_log_append_time: assignment.target_log_append_time,
+        source_is_compacted: assignment.source_is_compacted,
         read_committed: flow.isolation == Isolation::ReadCommitted,
         timestamps: match flow.timestamps_of(&assignment.name.topic) {
             configuration::Timestamps::Source => Timestamps::Source,

@@ -1,8 +1,8 @@
-//! What an operator asks of a single partition: to resume at another offset, or without some records. A request is a record of the
+//! What an operator asks of a single partition: to resume at another offset, after a loss, or without some records. A request is a record of the
 //! state topic. It is removed right behind the position that results from it, and the partition waits for that write, so a request that
 //! is repeated after a crash has the same effect.
 
-use strait_replicator_core::copy::PartitionState;
+use strait_replicator_core::copy::{AcceptedStop, PartitionState};
 use strait_replicator_core::state_record::Key;
 use tracing::info;
 
@@ -34,15 +34,27 @@ impl CopyTask {
                 info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
                 self.admissions.retry(&copied.assignment.target, true);
-                self.apply_loss_rules(index, |rules| rules.reset(offset));
+                self.apply_request(index, |rules| rules.reset(offset));
                 None
             }
             RequestKind::Skip { first_offset, last_offset } => Some((first_offset, last_offset)),
             RequestKind::SkipRefused => refused_range(copied),
+            RequestKind::AcceptLoss => {
+                if let Some(stop) = AcceptedStop::of(&copied.replicator) {
+                    // The ledger has the other kinds of loss already.
+                    let is_found_again = matches!(
+                        copied.state(),
+                        PartitionState::Truncated { .. } | PartitionState::Diverged { .. }
+                    );
+                    copied.accepted_stop = Some(stop).filter(|_| is_found_again);
+                    self.apply_loss_rules(index, |rules| rules.accept());
+                }
+                None
+            }
         };
         if let Some(range) = skipped {
             self.with_partition(index, |copied| copied.refusal = None);
-            self.apply_loss_rules(index, |rules| rules.skip(range));
+            self.apply_request(index, |rules| rules.skip(range));
         }
         // Also when nothing was left to skip: the end of this write ends the request.
         self.publisher.store_position(index, &mut self.copied);

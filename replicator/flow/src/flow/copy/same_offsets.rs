@@ -1,29 +1,28 @@
 //! What the copy task does besides rounds for partitions that keep their offsets: it tries the target's abilities, watches for the
-//! log cleaner to remove copies, and reports late records.
+//! log cleaner to remove fillers, and reports late records.
 
 use std::sync::Arc;
 
 use strait_client::ClientError;
-use strait_replicator_core::copy::{Abilities, AtTarget, PartitionState, SameOffsetRules, StateName};
+use strait_replicator_core::copy::{Abilities, Identities, PartitionState, StateName};
 use strait_replicator_core::shares::Shard;
-use strait_wire::batch::Compression;
+use strait_wire::batch::{BatchError, DecompressionLimit, Entry, closed_batches, open};
+use strait_wire::error_code::ErrorCode;
 use tokio::time::Instant;
 use tracing::{debug, error, info};
 
-use super::losses::stored_record;
 use super::partition::CopiedPartition;
 use super::pause::pause_if_failed;
 use super::{CopyTask, Event};
-use crate::configuration::{Flow, GapPadding};
-use crate::flow::same_offsets::{probe, roll_segment, scratch_topic};
-use crate::partition_reader::{Leader, PartitionReader};
+use crate::flow::same_offsets::{offset_rules, padding_codec, probe, roll_segment, scratch_topic};
+use crate::partition_reader::{Leader, PartitionError, PartitionReader};
 use crate::status::{PartitionStatus, SameOffsetsStatus};
 
 /// Ticks between two probes while a partition lacks an ability.
 const PROBE_TICKS: u64 = 150;
-/// Ticks between two looks for copies at the target.
+/// Ticks between two looks for fillers at the target.
 const COPIES_TICKS: u64 = 30;
-/// Ticks between two attempts to roll the segment with the last copy. The broker logs each one as a refused batch.
+/// Ticks between two attempts to roll the segment with the last filler. The broker logs each one as a refused batch.
 const ROLL_TICKS: u64 = 10 * COPIES_TICKS;
 
 /// What the task knows of the target for `offsets = "same"`.
@@ -35,24 +34,15 @@ pub(super) struct SameOffsets {
     is_looking_for_copies: bool,
 }
 
-/// The codec of fillers.
-pub fn padding_codec(flow: &Flow) -> Compression {
-    let is_refused = flow.recompression().is_some_and(|codec| codec.compression == Compression::None);
-    if is_refused { Compression::None } else { Compression::Zstd }
-}
-
 impl CopyTask {
     /// Gives a partition the current rules, if it keeps its offsets. It fetches nothing before the target's abilities are known.
     pub(super) fn apply_offset_rules(&mut self, index: usize) {
         let flow = &self.context.flow;
         let Some(copied) = self.copied[index].as_mut().filter(|copied| copied.keeps_offsets) else { return };
         copied.awaits_abilities = self.same_offsets.abilities.is_none();
-        copied.replicator.keep_offsets(SameOffsetRules {
-            abilities: self.same_offsets.abilities.clone().unwrap_or_else(|| Arc::new(Abilities::ALL)),
-            may_delete: copied.assignment.target_may_delete,
-            deletes_older_records: flow.retention_gap_padding == GapPadding::Fillers,
-            codec: padding_codec(flow),
-        });
+        let abilities = self.same_offsets.abilities.clone().unwrap_or_else(|| Arc::new(Abilities::ALL));
+        let (may_delete, codec) = (copied.assignment.target_may_delete, copied.assignment.target_codec);
+        copied.replicator.keep_offsets(offset_rules(flow, abilities, may_delete, codec));
     }
 
     pub(super) fn watch_offsets(&mut self) {
@@ -120,16 +110,17 @@ impl CopyTask {
         self.events.push(Box::pin(async move {
             let mut removed = Vec::new();
             for (index, offset, reader, leader, rolled) in asked {
-                match stored_record(&reader, &leader, offset, &identities, limit).await {
-                    Ok(AtTarget::Record(record)) if record.written_as.is_some() => {
+                match has_copy_at(&reader, &leader, offset, &identities, limit).await {
+                    Ok(Some(true)) => {
                         if let Some((topic, partition)) = rolled
                             && let Ok(connection) = target.connection_to(leader.id).await
                         {
                             roll_segment(&connection, (&topic, leader.topic_id), partition).await;
                         }
                     }
-                    Ok(_) => removed.push((index, offset)),
-                    Err(error) => debug!(%error, "failed to check whether the target's log cleaner has removed the duplicates that fill offset gaps"),
+                    Ok(Some(false)) => removed.push((index, offset)),
+                    Ok(None) => {}
+                    Err(error) => debug!(%error, "failed to check whether the target's log cleaner has removed the fillers of a compacted partition"),
                 }
             }
             Event::CopiesRemoved(removed)
@@ -201,4 +192,26 @@ impl CopiedPartition {
             _ => status,
         }
     }
+}
+
+/// Whether the target has a record of the flow at an offset. `None` if the response has no batch, and so shows nothing.
+async fn has_copy_at(
+    reader: &PartitionReader,
+    leader: &Leader,
+    offset: i64,
+    identities: &Identities,
+    limit: DecompressionLimit,
+) -> Result<Option<bool>, PartitionError> {
+    let data = match reader.fetch(leader, offset, 1).await {
+        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => return Ok(Some(false)),
+        fetched => fetched?,
+    };
+    let has_copy = |entry: Result<Entry, BatchError>| match entry? {
+        Entry::Closed(batch) if identities.origin_of(batch.header().producer_id).is_some() => {
+            Ok(open(&batch, limit)?.iter().any(|record| record.offset == offset))
+        }
+        Entry::Closed(_) | Entry::Legacy(_) => Ok(false),
+    };
+    let first = closed_batches(data.records.unwrap_or_default().into_bytes()).next();
+    first.map(has_copy).transpose().map_err(|error| reader.batch(offset, error))
 }

@@ -11,14 +11,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_replicator_core::copy::{PartitionState, Suspicion, TargetEnd};
-use strait_wire::error_code::ErrorCode;
 use tracing::{debug, error, warn};
 
 use super::partition::CopiedPartition;
 use super::{CopyTask, Event};
 use crate::status::Subject;
 pub use beyond_position::records_beyond;
-use reader::{EndError, EndReader, EndRequest};
+pub(super) use reader::{EndError, fetch_from};
+use reader::{EndReader, EndRequest};
 
 /// Partitions in one look.
 pub(super) const TAILS_AT_ONCE: usize = 2_000;
@@ -148,14 +148,14 @@ impl CopyTask {
     ) -> Result<(), EndError> {
         let (index, question, now_ms) = (asked.index, asked.question, self.now_ms());
         let end = end.inspect_err(|error| {
-            let state = match error.code() {
-                Some(code @ ErrorCode::TOPIC_AUTHORIZATION_FAILED) => PartitionState::Unauthorized { code },
-                _ => PartitionState::Unreachable { detail: error.to_string() },
-            };
+            let state = error.state();
             self.with_partition(index, |copied| copied.replicator.on_end_not_found(question, state, now_ms));
         })?;
-        let effect =
-            self.with_partition(index, |copied| copied.replicator.on_end_found(question, &end, now_ms));
+        let is_standby = self.context.live.borrow().has_role;
+        let effect = self.with_partition(index, |copied| {
+            copied.replicator.set_standby(is_standby);
+            copied.replicator.on_end_found(question, &end, now_ms)
+        });
         let (Some(effect), Some(copied)) = (effect.flatten(), &self.copied[index]) else { return Ok(()) };
         let (name, position) = (&copied.assignment.name, copied.replicator.position());
         debug!(topic = %name.topic, partition = name.partition, ?end, ?position, "read the last records of the target partition");

@@ -96,7 +96,7 @@ impl<'a> StoredPositions<'a> {
         let entries = self.view.state.iter().filter_map(|record| match record {
             (
                 Key::Loss { flow, source_cluster_id, topic, partition, first_offset },
-                Value::Loss { reason, last_offset, at_ms },
+                Value::Loss { reason, last_offset, at_ms, .. },
             ) if *flow == id && source_id.as_ref().is_none_or(|id| id == source_cluster_id) => {
                 Some(LedgerEntry {
                     topic: topic.clone(),

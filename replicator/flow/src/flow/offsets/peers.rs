@@ -58,6 +58,8 @@ pub struct CopiedPartition {
     pub end: Bound,
     /// First and last source offsets that were not copied, as the ledger has them.
     pub losses: Vec<(i64, i64)>,
+    /// Those of them that a person has chosen or accepted.
+    pub accepted_losses: Vec<(i64, i64)>,
     /// At these source offsets the flow also copied the records that had come from its target.
     pub refill: Range<i64>,
 }
@@ -145,7 +147,7 @@ impl PeerOffsets {
         self.follow(&mut known).await?;
         self.read_chunks(&mut known).await;
         let Known { view, chunks, .. } = &*known;
-        let mut losses = self.losses(&view.state);
+        let (mut losses, mut accepted) = (self.losses(&view.state, false), self.losses(&view.state, true));
         let mut copied = Vec::new();
         for (key, value) in view.state.iter() {
             let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
@@ -164,6 +166,7 @@ impl PeerOffsets {
                 begin: map.translates_from(),
                 end: map.end(),
                 losses: losses.remove(&name).unwrap_or_default(),
+                accepted_losses: accepted.remove(&name).unwrap_or_default(),
                 refill: position.refill(),
                 name,
             });
@@ -172,11 +175,11 @@ impl PeerOffsets {
     }
 
     /// Source offsets that are in the ledger, by partition. Those of an earlier topic of the same name do not count.
-    fn losses(&self, state: &State) -> BTreeMap<TopicPartition, Vec<(i64, i64)>> {
+    fn losses(&self, state: &State, only_accepted: bool) -> BTreeMap<TopicPartition, Vec<(i64, i64)>> {
         let mut lost: BTreeMap<TopicPartition, Vec<(i64, i64, i64)>> = BTreeMap::new();
         let mut recreated_at: BTreeMap<TopicPartition, i64> = BTreeMap::new();
         let of_flow = state.iter().filter(|(key, _)| key.flow() == self.shard.flow);
-        for StoredLoss { name, reason, range, at_ms } in
+        for StoredLoss { name, reason, range, at_ms, is_accepted } in
             of_flow.filter_map(|record| StoredLoss::of(record, &self.source_cluster_id))
         {
             if reason == MISSED_TOMBSTONES {
@@ -187,7 +190,9 @@ impl PeerOffsets {
                 let newest = recreated_at.entry(name.clone()).or_insert(at_ms);
                 *newest = (*newest).max(at_ms);
             }
-            lost.entry(name).or_default().push((range.0, range.1, at_ms));
+            if is_accepted || !only_accepted {
+                lost.entry(name).or_default().push((range.0, range.1, at_ms));
+            }
         }
         let of_topic = lost.into_iter().map(|(name, lost)| {
             let since_ms = recreated_at.get(&name).copied().unwrap_or(i64::MIN);

@@ -1,4 +1,4 @@
-//! With equal offsets, the holes of a compacted topic hold copies until the target's log cleaner removes them, and no move can begin
+//! With equal offsets, the holes of a compacted topic hold fillers until the target's log cleaner removes them, and no move can begin
 //! before that. By default the cleaner may take a week, so such a remote topic gets a short `max.compaction.lag.ms` meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ pub(super) struct TopicsWithCopies {
     looked_at: Option<Instant>,
     /// Only a flow that is split needs it, for the partitions of other workers.
     positions: Option<StateView>,
-    /// Where the source ended at the last look, in those of their topics that have copies.
+    /// Where the source ended at the last look, in those of their topics that have fillers.
     earlier_ends: BTreeMap<(String, i32), i64>,
 }
 
@@ -45,7 +45,7 @@ impl TopicsWithCopies {
 }
 
 impl Planner {
-    /// Returns whether the topics with copies have changed. The first shard looks for all.
+    /// Returns whether the topics with fillers have changed. The first shard looks for all.
     pub(super) async fn look_for_copies(&mut self) -> Result<bool, PlanError> {
         let (context, known) = (&self.context, &mut self.with_copies);
         let is_due = known.looked_at.is_none_or(|at| at.elapsed() >= LOOK_INTERVAL);

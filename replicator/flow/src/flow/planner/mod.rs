@@ -4,7 +4,7 @@
 mod admissions;
 // Changes of remote topics' settings.
 mod config_changes;
-// Remote topics whose log cleaner is to remove copies soon.
+// Remote topics whose log cleaner is to remove fillers soon.
 mod copies;
 // Creating and widening remote topics.
 mod creation;
@@ -40,8 +40,6 @@ mod selection;
 mod shards_in_use;
 // Continuing the copy of another flow.
 mod succession;
-// Tombstones that the flow can have missed.
-mod tombstones;
 // Settings of topics on both sides.
 mod topic_configs;
 // What remote topics lack.
@@ -87,8 +85,6 @@ pub use listing::Listings;
 use requests::TopicRequests;
 use shards_in_use::ShardsInUse;
 use succession::Succession;
-use tombstones::TombstoneWatches;
-pub use tombstones::reopened_record;
 pub use topic_configs::config_entry;
 
 /// Between two looks at the clusters that were asked for, and while something is on its way.
@@ -213,7 +209,6 @@ pub(super) struct Planner {
     copied_ahead: CopiedAhead,
     with_copies: TopicsWithCopies,
     succession: Succession,
-    tombstones: TombstoneWatches,
     hidden: Option<HiddenTopics>,
 }
 
@@ -257,7 +252,6 @@ impl Planner {
             copied_ahead: CopiedAhead::default(),
             with_copies: TopicsWithCopies::default(),
             succession: Succession::default(),
-            tombstones: TombstoneWatches::default(),
             hidden: None,
         }
     }
@@ -279,7 +273,6 @@ impl Planner {
                     self.context
                         .status
                         .update_shard(&self.context.shard, |shard| shard.errors.end_of_planner(begun_ms));
-                    self.watch_tombstones().await;
                 }
                 Err(PlanError::CopyTaskGone) => return,
                 Err(error) => self.fail(&error),
@@ -358,7 +351,6 @@ impl Planner {
             self.copied_ahead =
                 CopiedAhead::of(&notes, &flow, |topic, partition| self.context.shard.has(topic, partition))?;
             self.succession = Succession::of(&notes, &flow)?;
-            self.tombstones = TombstoneWatches::of(&notes, &flow)?;
             self.has_notes = true;
         }
         Ok(())
@@ -416,9 +408,6 @@ impl Planner {
         self.show_without_leader(&selected, &listing.target);
         self.context.assignments.send(assignments).await.map_err(|_| PlanError::CopyTaskGone)?;
         drop(selected);
-        if self.planned.as_ref().is_none_or(|planned| planned.listing.version != listing.version) {
-            self.tombstones.on_settings_changed();
-        }
         self.planned = Some(Planned { listing, is_complete, at: Instant::now() });
         Ok(Progress { is_complete, has_changed })
     }
@@ -490,8 +479,10 @@ impl Planner {
                     target_max_message_bytes: settings.max_message_bytes(remote),
                     target_log_append_time: settings.is_log_append_time(remote),
                     target_may_delete: settings.may_delete_records(remote),
+                    target_codec: settings.codec(remote),
                     target_compacts_soon: settings.compacts_soon(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
+                    delete_retention_ms: settings.delete_retention_ms(&topic.name),
                     already_copied: self.copied_ahead.get(&name, [topic.id, remote_topic.id]),
                     shards_of_flow: shards.of_flow(),
                     shards_of_table,

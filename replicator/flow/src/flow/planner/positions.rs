@@ -49,11 +49,8 @@ impl Planner {
                 if remote.is_none_or(|remote| remote.leader < 0) {
                     continue;
                 }
-                let is_new = !self.begun.contains_key(&name);
                 if let Some(found) = self.begin_known(&name, topic.id).await? {
                     fresh.insert(name, found);
-                } else if let Some(begun) = self.begun.get(&name).filter(|_| is_new) {
-                    self.tombstones.begin(&name, begun.position.source_offset, true, &listing.settings);
                 }
             }
         }
@@ -61,7 +58,6 @@ impl Planner {
         if !fresh.is_empty() {
             self.begin_fresh(listing, fresh, resumed).await?;
         }
-        self.store_new_watches().await;
         Ok(())
     }
 
@@ -159,14 +155,8 @@ impl Planner {
         let flow = self.context.flow.id();
         let notes = begun.iter().filter_map(|(name, _)| self.succession.note_key(&flow, &self.remote(name)));
         self.context.state.write_and_remove(&records, &notes.collect::<Vec<_>>()).await?;
-        for (name, Beginning { position, .. }) in &begun {
+        for (name, _) in &begun {
             self.succession.on_taken_back(&self.remote(name));
-            self.tombstones.begin(
-                name,
-                position.source_offset,
-                position.target_offset > 0,
-                &listing.settings,
-            );
         }
         self.begun.extend(begun);
         Ok(())

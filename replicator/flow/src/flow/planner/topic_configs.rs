@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use strait_client::{Cluster, Metadata, TopicConfig};
 use strait_replicator_core::topic_plan::{BrokerDefaults, ConfigEntry, ConfigOrigin, is_of_one_cluster};
+use strait_wire::batch::Compression;
 use tokio::time::Instant;
 use tracing::warn;
 
 use super::pacing::{BYTES_PER_SECOND, lasting};
 use super::{PlanError, PlannerContext};
+use crate::flow::same_offsets::stored_codec;
 
 /// Between two readings of what is known.
 const READ_INTERVAL: Duration = Duration::from_secs(3);
@@ -165,6 +167,10 @@ impl Settings {
     /// Where the target does not report its policy, DeleteRecords is tried.
     pub(super) fn may_delete_records(&self, remote: &str) -> bool {
         value_of(&self.target, remote, "cleanup.policy").is_none_or(|policy| policy.contains("delete"))
+    }
+
+    pub(super) fn codec(&self, remote: &str) -> Option<Compression> {
+        stored_codec(value_of(&self.target, remote, "compression.type")?)
     }
 
     pub(super) fn is_log_append_time(&self, remote: &str) -> bool {

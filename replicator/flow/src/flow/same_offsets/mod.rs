@@ -6,7 +6,10 @@ mod probe;
 mod roll;
 // One round on one connection.
 mod round;
+// What the flow and the remote topic allow.
+mod rules;
 
 pub use probe::{probe, scratch_topic};
 pub(super) use roll::roll_segment;
 pub use round::{RoundPart, leader_ends, send_round};
+pub use rules::{offset_rules, padding_codec, stored_codec};

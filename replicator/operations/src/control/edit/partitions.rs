@@ -182,6 +182,7 @@ fn change_of((topic, partition): (&str, i32), position: Option<i64>, asked: Aske
                 ..change
             }
         }
+        Asked::AcceptLoss => change,
         Asked::SkipRefused => PartitionChange { to_offset: position.unwrap_or(-1) + 1, skipped: 1, ..change },
         Asked::Skip { first_offset, last_offset } => {
             let first = first_offset.max(position.unwrap_or(first_offset));

@@ -84,8 +84,7 @@ async fn canaries(context: &FailoverContext, flow: &Flow, drill: &mut Drill) {
 }
 
 async fn last_records(verifications: &Verifications, flow: &Flow) -> Found {
-    let (compared, _) =
-        verifications.compare_end(flow.clone(), None, COMPARED_RECORDS).await.map_err(told)?;
+    let (compared, _) = verifications.compare_end(flow.clone(), COMPARED_RECORDS).await.map_err(told)?;
     let found = format!("{} records, {} differ", compared.records, compared.differences);
     if compared.differences == 0 { Ok(found) } else { Err(found) }
 }

@@ -127,7 +127,9 @@ impl FailoverOperations {
             since_ms: record.as_ref().map_or(0, |record| record.since_ms),
             generation: record.as_ref().map_or(0, |record| record.generation),
             term: record.as_ref().map_or(0, |record| record.term),
-            split_brain_at_ms: record.as_ref().and_then(|record| self.stray_writes.last_seen_ms(record)),
+            split_brain_at_ms: record
+                .as_ref()
+                .and_then(|record| self.verifications.audits.left_sides.stray_write_at_ms(record)),
             moved_topics: record.as_ref().map(ActiveRecord::single_topics).unwrap_or_default(),
             moved_by: record.as_ref().map(ActiveRecord::flow),
             unsent_records: self.context.control.role(flow).unsent_records,

@@ -18,7 +18,11 @@ struct Topics {
 impl Topics {
     async fn of(steps: &Steps, side: Side) -> Result<Self, NotDone> {
         let alias = steps.alias(side)?;
-        Ok(Self { cluster: steps.cluster(side).await?, names: steps.topics_at(side).await?, alias })
+        let (cluster, mut names) = (steps.cluster(side).await?, steps.topics_at(side).await?);
+        // A deleted topic is closed by ACLs too, but it has no configs.
+        let metadata = cluster.metadata().await;
+        names.retain(|name| metadata.topics.contains_key(name));
+        Ok(Self { cluster, names, alias })
     }
 
     /// Those of them that have the setting. Other brokers than ours never show it.

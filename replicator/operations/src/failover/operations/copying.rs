@@ -1,6 +1,6 @@
 //! Steps that wait for the copy: until a side is quiet, until all of it is copied.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -16,14 +16,11 @@ use tokio::time::Instant;
 use super::outcome::{NotDone, Tried, counted, unchanged};
 use super::progress::{Leg, Offsets, Place, named};
 use super::steps::Steps;
-use crate::failover::verification::Verifications;
 
 /// Between looks at ends of partitions.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// The clients of a gateway are waiting, and have stopped writing already. This is enough to notice others that write steadily.
 const QUIET_WITH_GATEWAY: Duration = Duration::from_millis(200);
-/// Of each partition, at the end of an operation.
-const COMPARED_RECORDS: u64 = 1_000;
 /// A flow is nearly level if it needs no longer than this to copy what its source has now.
 const NEARLY_LEVEL: Duration = Duration::from_secs(2);
 
@@ -142,41 +139,6 @@ impl Steps {
         // The groups have moved, and the flow that starts next needs the memory.
         self.offset_maps.clear().await;
         unchanged(format!("the copy has reached the end of {}", counted(ends.len(), "partition")))
-    }
-
-    pub(super) async fn compare_records(
-        &self,
-        direction: Direction,
-        verifications: &Verifications,
-        findings: &mut Findings,
-    ) -> Tried {
-        let leg = self.leg(direction).await?;
-        let mut topics = BTreeSet::from_iter(leg.topics().await?);
-        // A topic that clients have created since the move was never copied in this direction.
-        topics.retain(|topic| {
-            findings.partitions.is_empty()
-                || findings.partitions.binary_search_by(|one| one.topic.cmp(topic)).is_ok()
-        });
-        // The comparison reads the positions itself.
-        let flow = leg.flow.clone();
-        drop(leg);
-        self.forget_states();
-        match verifications.compare_end(flow, Some(topics), COMPARED_RECORDS).await {
-            Ok((result, compacted)) => {
-                findings.verification = Some(result);
-                if compacted > 0 {
-                    findings.note(format!(
-                        "the last records of {compacted} compacted partitions were not compared; `strait flow verify` compares their keys"
-                    ));
-                }
-                unchanged(format!("of the last {} records, {} differ", result.records, result.differences))
-            }
-            Err(error) => {
-                let found = format!("the last records of both sides were not compared: {error}");
-                findings.note_gap(found.clone());
-                unchanged(found)
-            }
-        }
     }
 }
 

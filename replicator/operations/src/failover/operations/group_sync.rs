@@ -16,21 +16,25 @@ use strait_replicator_flow::flow::Direction::ToSource;
 use strait_replicator_flow::partition_reader::first_in;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
+use tracing::warn;
 
 use super::gateways::GatewaySteps;
 use super::group_commit::{commit, commit_each};
 use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
-use super::progress::{Offsets, Place, listed, named, read_each};
+use super::progress::{Leg, Offsets, Place, listed, named, read_each};
 use super::waiting::at_destination;
 
 use super::rewinds;
 use super::steps::Steps;
 use super::translation::Translation;
+use crate::failover::verification::earlier_copy;
 
 /// How long an operation waits for facts about groups that it can do without.
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);
+/// The other groups wait while the logs are compared for those that no offset map covers.
+const COMPARISON_LIMIT: Duration = Duration::from_secs(8);
 /// Clients wait while a failover rewinds groups, so even a large flow gets no more time for it.
 const LONGEST_REWIND: Duration = Duration::from_secs(10);
 /// A group that is further behind than this is taken to have records left, without a look at the log.
@@ -55,6 +59,26 @@ impl Steps {
         done
     }
 
+    /// Replaces the unknown landings that a comparison of the logs can settle. One that fails is not repeated, so that it holds up the other
+    /// groups only once.
+    async fn land_in_earlier_copy(&self, leg: &Leg, landings: &mut BTreeMap<(Place, i64), Landing>) {
+        let mut known = self.earlier_landings.lock().await;
+        let unknown = landings
+            .iter()
+            .filter(|(asked, landing)| **landing == Landing::Unknown && !known.contains_key(asked));
+        let unknown = BTreeSet::from_iter(unknown.map(|(asked, _)| asked.clone()));
+        if !unknown.is_empty() {
+            known.extend(unknown.iter().map(|asked| (asked.clone(), Landing::Unknown)));
+            let translating = earlier_copy::translate(&self.context, leg.flow.clone(), &unknown, &mut known);
+            if let Ok(Err(error)) = timeout(COMPARISON_LIMIT, Box::pin(translating)).await {
+                warn!(flow = leg.flow.id(), %error, "failed to translate the offsets of groups that precede the offset map");
+            }
+        }
+        for (asked, landing) in landings.iter_mut().filter(|(_, landing)| **landing == Landing::Unknown) {
+            *landing = known.get(asked).cloned().unwrap_or(Landing::Unknown);
+        }
+    }
+
     pub(super) async fn move_groups(
         &self,
         from: Side,
@@ -70,7 +94,7 @@ impl Steps {
         let asked: Asked =
             readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(clamped)).collect();
         let mut landings = translation.landings(&asked).await?;
-        self.unmapped_offsets.resolve(leg, &mut landings).await?;
+        self.land_in_earlier_copy(leg, &mut landings).await;
         let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
         let last_holes = match leg.flow.may_keep_offsets() {

@@ -256,7 +256,7 @@ async fn delete_fillers(
         }
     }
     for ((topic, partition), result) in target.delete_records(&deleted).await.map_err(failed)? {
-        // A compacted topic refuses the request, and is padded with markers too.
+        // A compacted topic refuses the request, and leaves its fillers to the log cleaner.
         if let Some(error) = result.err().filter(|error| error.code != ErrorCode::POLICY_VIOLATION) {
             findings.note_gap(format!(
                 "{topic}-{partition} was being padded, and consumers may read its fillers as empty records, because {alias} did \

@@ -24,14 +24,6 @@ struct SharedView {
 }
 
 impl KnownState {
-    /// Keeps only producer ids, for a reader that lives long.
-    pub(super) fn of_producers() -> Self {
-        let view = || {
-            Arc::new(SharedView { view: Mutex::new((StateView::of_producers(), 0)), ..SharedView::default() })
-        };
-        Self { outside_transactions: view(), committed: view() }
-    }
-
     /// Everything that was written to an open topic outside transactions before the call. It is an error if the topic is gone.
     pub(super) async fn read_open(
         &self,

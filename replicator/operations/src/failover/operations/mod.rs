@@ -111,10 +111,6 @@ mod starting;
 mod steps;
 // Which cluster has which offsets of the source.
 mod stretches;
-// Offsets of groups that no map covers.
-mod unmapped;
-// Writes at the side that clients have left.
-mod stray_writes;
 // Where a side was opened.
 mod switch_point;
 // Where flows continue after a move.
@@ -127,8 +123,6 @@ mod translation;
 mod unsent;
 // Unsent records at the target.
 mod waiting;
-// Moved topics that nothing copies back.
-mod way_back_coverage;
 // Who may write.
 mod writes;
 
@@ -159,8 +153,6 @@ pub(super) use progress::Leg;
 pub use request::{Asked, OperationError};
 use runner::Runner;
 use source_growth::SourceGrowth;
-use stray_writes::StrayWrites;
-use way_back_coverage::WayBackCoverage;
 
 /// Between looks at the operations of other daemons.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -171,9 +163,7 @@ pub struct FailoverOperations {
     context: FailoverContext,
     readiness: Evaluations,
     verifications: Verifications,
-    stray_writes: StrayWrites,
     source_growth: SourceGrowth,
-    coverage: WayBackCoverage,
     wake: Arc<Notify>,
     /// The flows for which this daemon is changing a cluster.
     busy: Arc<Mutex<BTreeSet<String>>>,
@@ -187,8 +177,8 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (stray_writes, source_growth, coverage, wake, busy, storing) = Default::default();
-        Self { context, readiness, verifications, stray_writes, source_growth, coverage, wake, busy, storing }
+        let (source_growth, wake, busy, storing) = Default::default();
+        Self { context, readiness, verifications, source_growth, wake, busy, storing }
     }
 
     /// The newest operation of a flow.
@@ -293,7 +283,6 @@ impl FailoverOperations {
             self.carry_out(),
             self.guard(),
             closed_side::keep_closed(self),
-            self.stray_writes.watch(context),
             self.source_growth.watch(self),
             grants::keep_stored(context),
             rewinds::keep_stored(context),

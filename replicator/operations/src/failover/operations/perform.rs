@@ -21,6 +21,8 @@ use super::{FailoverOperations, acl_changes, producer_ids, settle, unsent, write
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
 /// The same for a check without which the failover is incomplete.
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
+/// How long a move waits at its end for the first check of the flow that it has started.
+const VERDICT_LIMIT: Duration = Duration::from_secs(2);
 /// How long a planned move prepares before it closes a side. Every attempt of a step has at least this much time to spare.
 const PREPARATION_LIMIT: Duration = Duration::from_secs(8);
 
@@ -62,7 +64,7 @@ impl Steps {
             Step::SyncGroups | Step::SyncGroupsBack => self.sync_groups(direction, findings).await,
             Step::AwaitGroups | Step::AwaitGroupsBack => self.await_groups(left).await,
             Step::Compare | Step::CompareBack => self.compare(direction, findings).await,
-            Step::CompareRecords => self.compare_records(direction, &with.verifications, findings).await,
+            Step::CompareRecords => unchanged("the audit compares the records"),
             Step::PauseFlow => self.stop_forward().await,
             Step::PauseReverse => self.pause_reverse(operation).await,
             Step::RunFlow => self.run_flow(operation, findings).await,
@@ -94,6 +96,14 @@ impl Steps {
                 settle::settle(self, findings).await
             }
         }?;
+        let is_last =
+            operation.state == OperationState::Running && operation.planned_steps().last() == Some(&step);
+        if is_last && matches!(step, Step::RunFlow | Step::RunReverse) {
+            // The status that follows a move should have a verdict. This also makes the audit note what the new standby holds.
+            let flow = self.configured_flow()?;
+            let id = if step == Step::RunFlow { flow.id() } else { flow.reversed().id() };
+            drop(timeout(VERDICT_LIMIT, Box::pin(with.readiness.show_if_ready(&id))).await);
+        }
         if operation.closes_after(step) {
             Box::pin(self.check_retention(findings)).await?;
             // The closing step repeats whatever fails here, and reports the error.

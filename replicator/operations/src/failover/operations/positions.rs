@@ -13,7 +13,7 @@ use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::{lacks_latest_ends, reopened_record};
+use strait_replicator_flow::flow::lacks_latest_ends;
 use strait_replicator_flow::partition_reader::first_in;
 use strait_wire::ids::Uuid;
 
@@ -23,7 +23,6 @@ use super::lost_offsets;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle;
-use super::settle::compacted_topics;
 use super::starting::Starting;
 use super::steps::Steps;
 
@@ -298,22 +297,6 @@ pub(super) async fn pass_expired_jump(steps: &Steps, starting: &Starting) -> Res
     }
     leg.report_losses(&steps.context, StateName::RetentionGap, losses).await?;
     leg.store_positions(records).await
-}
-
-/// Tells a flow since when its source has had anything new to copy. It would otherwise count the time of its rest as lag, and report
-/// missed tombstones.
-pub(super) async fn note_reopened(Starting { leg, opened, repair, .. }: &Starting) -> Result<(), NotDone> {
-    let Some(at_ms) = opened.at_ms else { return Ok(()) };
-    // Without this note the flow is only more cautious, so hidden configs must not keep it from running.
-    let mut topics =
-        compacted_topics(leg, leg.topics().await?.into_iter().collect()).await.unwrap_or_default();
-    // A partition that has lost only some records needs older tombstones too.
-    let damaged = repair.iter().flat_map(|repair| repair.places());
-    let shortened =
-        BTreeSet::from_iter(damaged.filter(|(_, damage)| damage.lost_from > 0).map(|((topic, _), _)| topic));
-    topics.retain(|topic| !shortened.contains(&leg.remote_topic(topic)));
-    leg.write_state(topics.iter().map(|topic| reopened_record(&leg.flow.id(), topic, at_ms)).collect(), &[])
-        .await
 }
 
 /// Whether the running reverse flow has yet to begin a partition with equal offsets, which it may be unable to do automatically.

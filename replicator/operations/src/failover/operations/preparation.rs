@@ -26,7 +26,6 @@ pub(super) async fn prepare(
             Preparation::ForgetDeletedTopics => deleted_topics::forget_positions(&starting.leg).await?,
             Preparation::SetPositions => positions::set(steps, starting, findings).await?,
             Preparation::SkipUnsent => settle::skip_unsent(steps, starting, findings).await?,
-            Preparation::NoteReopened => positions::note_reopened(starting).await?,
             Preparation::PassReturned => pass_returned(steps, direction, findings).await?,
             Preparation::PassExpiredJump => positions::pass_expired_jump(steps, starting).await?,
         }

@@ -31,6 +31,7 @@ use tokio::sync::MappedMutexGuard;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
+use crate::failover::producers::producers_in;
 use crate::failover::{FailoverContext, way_back};
 
 /// Partitions that are read at the same time. Each takes several round trips, and the memory of one fetch.
@@ -168,11 +169,12 @@ impl Leg {
         if written.is_empty() { Ok(()) } else { state.write(written).await.map_err(failed) }
     }
 
-    /// Enters ranges into the ledger, each with its first and last offset.
+    /// Enters ranges into the ledger, each with its first and last offset. `mark` makes the final record of each.
     pub(super) async fn record_losses(
         &self,
         reason: StateName,
         ranges: Vec<(Place, i64, i64)>,
+        mark: fn((Key, Value)) -> (Key, Value),
     ) -> Result<(), NotDone> {
         let (flow, source_cluster_id) = (self.flow.id(), self.source_id().await?);
         let losses = ranges.into_iter().map(|((topic, partition), first, last)| {
@@ -183,7 +185,7 @@ impl Leg {
                 unix_ms(),
             )
         });
-        self.write_state(losses.collect(), &[]).await
+        self.write_state(losses.map(mark).collect(), &[]).await
     }
 
     /// The same for losses that nobody has chosen. The status shows and counts them at once, as it does those of a running flow.
@@ -202,7 +204,10 @@ impl Leg {
         let listed = BTreeSet::from_iter(
             listed.map(|one| ((one.topic.clone(), one.partition), one.first_offset, one.last_offset)),
         );
-        self.record_losses(reason, ranges.clone()).await?;
+        // Only unsent records can expire while a flow rests, and the failover has accepted their loss.
+        let mark: fn(_) -> _ =
+            if reason == StateName::RetentionGap { Loss::accepted } else { std::convert::identity };
+        self.record_losses(reason, ranges.clone(), mark).await?;
         for ((topic, partition), first_offset, last_offset) in
             ranges.into_iter().filter(|range| !listed.contains(range))
         {
@@ -599,16 +604,6 @@ pub(super) fn is_other_topic(one: Uuid, other: Uuid) -> bool {
 pub(super) fn losses_in(state: &State, flow: &str, source_id: &str) -> impl Iterator<Item = StoredLoss> {
     let of_flow = state.iter().filter(move |(key, _)| key.flow() == flow);
     of_flow.filter_map(move |record| StoredLoss::of(record, source_id))
-}
-
-/// The producer ids that flows have published. Their keys come before all others.
-pub(super) fn producers_in(state: &State) -> BTreeSet<i64> {
-    let published = state.iter().take_while(|(key, _)| matches!(key, Key::Producer { .. }));
-    let producers = published.filter_map(|(_, value)| match value {
-        Value::Producer { producer_id, .. } => Some(*producer_id),
-        _ => None,
-    });
-    producers.collect()
 }
 
 /// These topics of a flow's source, by their names at its target.

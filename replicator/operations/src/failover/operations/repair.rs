@@ -10,7 +10,7 @@ use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{Loss, StateName};
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Start;
 use strait_replicator_flow::flow::Leftovers;
@@ -350,7 +350,7 @@ impl Steps {
         passed.retain(|(place, ..)| {
             is_moved(&place.0) && leg.flow.keeps_offsets(&place.0) && repair.damage(place).is_some()
         });
-        leg.record_losses(StateName::Refused, passed).await?;
+        leg.record_losses(StateName::Refused, passed, Loss::accepted).await?;
         leg.store_positions(positions).await?;
         match repair.without(is_moved) {
             None => self.context.control.remove_document(&self.id, REPAIR).await.map_err(NotDone::not_yet),

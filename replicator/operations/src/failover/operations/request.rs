@@ -620,12 +620,15 @@ impl FailoverOperations {
     }
 
     pub(super) async fn check_readiness(&self, flow: &str, is_drill: bool) -> Result<(), OperationError> {
+        let is_audit_clean = self.verifications.audits.catch_up(&self.flow(flow)?).await;
         // What failed at the last look may have passed since. Nor does a look count from before the last move or verification.
         let verified_at_ms = self.context.status.verification(flow).and_then(|last| last.ended_at_ms);
         let moved_at_ms =
             self.context.active_record(&self.flow(flow)?).ok().flatten().map(|record| record.since_ms);
         let readiness = match self.readiness.latest(flow).filter(|readiness| {
-            readiness.is_ready && Some(readiness.evaluated_at_ms) > verified_at_ms.max(moved_at_ms)
+            readiness.is_ready
+                && is_audit_clean
+                && Some(readiness.evaluated_at_ms) > verified_at_ms.max(moved_at_ms)
         }) {
             Some(readiness) => readiness,
             None => {

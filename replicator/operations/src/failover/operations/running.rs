@@ -134,7 +134,6 @@ impl Steps {
             let prepare = async || {
                 let mut resting = RestingFlow {
                     exists: true,
-                    is_held: true,
                     is_settled: !operation.has_lost_result(Step::SettleUnsent),
                     has_unsent: self.context.control.role(&self.id).has_unsent
                         || findings.unsent_records() > Some(0),
@@ -308,12 +307,10 @@ impl Steps {
         let repair = self.pending_repair()?;
         let resting = RestingFlow {
             exists: existing.is_some(),
-            is_held: role.is_held,
             has_unsent: role.has_unsent,
             is_inverse: *way_back == WayBack::Inverse,
             shares_repair: self.asked.is_partial() && !self.splits_way_back(),
             is_target_damaged: repair.is_some(),
-            is_target_rebuilt: repair.as_ref().is_some_and(|repair| repair.is_rebuilt),
             must_refill: repair.is_some_and(|repair| !repair.is_refill_begun),
             ..RestingFlow::default()
         };
@@ -470,7 +467,7 @@ impl Steps {
         let error = status.last_error.map_or_else(String::new, |error| format!(": {error}"));
         let advice = match status.state {
             StateName::Truncated => {
-                format!("; to continue, run `strait flow update {id} on_truncated=continue`")
+                format!("; to continue, run the `strait repair accept` that `strait status {id}` names")
             }
             _ => String::new(),
         };

@@ -9,7 +9,7 @@ use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{Loss, StateName};
 
 use super::deleted_topics::{begin_recreated, mark_leftovers};
 use super::export::export;
@@ -193,7 +193,7 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
         false => format!("{records} records were appended at {target}"),
         true => format!(
             "{records} records were appended at {target}, except those whose keys have \
-             newer values there, which `strait status losses` lists"
+             newer values there, which `strait status losses -o json` lists"
         ),
     })
 }
@@ -271,12 +271,12 @@ async fn skip_outdated(
         let offsets: i64 = outdated.iter().map(|(_, first, last)| last - first + 1).sum();
         findings.note(format!(
             "some records from before an earlier failover are not copied, because their keys have newer values at {}; \
-             `strait status {} losses` lists their offsets ({offsets} in all)",
+             `strait status {} losses -o json` lists their offsets ({offsets} in all)",
             leg.flow.target,
             leg.flow.id()
         ));
     }
-    skip(leg, outdated).await
+    leg.record_losses(StateName::Refused, outdated, Loss::superseded).await
 }
 
 /// A source that lost its tail may have accepted newer values since, which are unsent. The refill leaves out the lost records with their keys.
@@ -338,9 +338,9 @@ pub(super) async fn skip_outdated_refill(
         return Ok(());
     }
     if !ranges.is_empty() {
-        findings.note(format!("the refill leaves out records whose keys have newer values at {source}; `strait status {} losses` lists them", back.flow.id()));
+        findings.note(format!("the refill leaves out records whose keys have newer values at {source}; `strait status {} losses -o json` lists them", back.flow.id()));
     }
-    skip(back, ranges).await
+    back.record_losses(StateName::Refused, ranges, Loss::superseded).await
 }
 
 async fn has_compacted(leg: &Leg, unsent: &[UnsentPartition]) -> Result<bool, NotDone> {
@@ -422,5 +422,5 @@ async fn outdated_ranges(
 
 /// Enters ranges into the ledger, as `strait repair skip` does. The flow reads there what to leave out when it starts.
 async fn skip(leg: &Leg, ranges: Vec<SkippedRange>) -> Result<(), NotDone> {
-    leg.record_losses(StateName::Refused, ranges).await
+    leg.record_losses(StateName::Refused, ranges, Loss::accepted).await
 }

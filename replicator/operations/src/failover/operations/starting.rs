@@ -41,7 +41,7 @@ impl Starting {
             Direction::Forward => {
                 let stored = steps.opposite_switch_point()?.filter(|point| point.operation == asked.id);
                 let mut opened = stored.unwrap_or_default();
-                (opened.at_ms, opened.is_unplanned) = (Some(asked.started_at_ms), false);
+                opened.is_unplanned = false;
                 (opened, None, steps.recreated_topics().await?, false)
             }
             Direction::Back => {

@@ -9,6 +9,7 @@ use strait_failover::operation::{Direction, Operation, OperationKind, Options, S
 use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
+use strait_replicator_core::group::landing::Landing;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::OwnerLiveness;
@@ -23,7 +24,6 @@ use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
 use super::seating::Seating;
-use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
@@ -56,7 +56,8 @@ pub(super) struct Steps {
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
-    pub(super) unmapped_offsets: UnmappedOffsets,
+    /// The landings of the offsets that precede the offset map. Each is sought only once.
+    pub(super) earlier_landings: Mutex<BTreeMap<(Place, i64), Landing>>,
     pub(super) roll: Roll,
     pub(super) seating: Seating,
 }
@@ -78,7 +79,7 @@ impl Steps {
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
-            unmapped_offsets: UnmappedOffsets::default(),
+            earlier_landings: Mutex::default(),
             roll: Roll::default(),
             seating: Seating::default(),
         }

@@ -9,6 +9,7 @@ use strait_failover::damage_search::Passage;
 use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
+use strait_replicator_core::copy::StoredLoss;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
@@ -20,6 +21,21 @@ use super::progress::{
 };
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches, waiting};
+
+/// A failover accepts the losses that the ledger had by then. They are marked only now, so that the failover did not have to wait for it.
+async fn accept_known_losses(steps: &Steps, topics: &[String]) -> Result<(), NotDone> {
+    let (control, point) = (&steps.context.control, steps.switch_point()?);
+    let is_known = |loss: &StoredLoss| {
+        !loss.is_accepted
+            && point.is_unplanned
+            && Some(loss.at_ms) <= point.at_ms
+            && topics.contains(&loss.name.topic)
+    };
+    if control.stored_losses(&steps.id).iter().any(is_known) {
+        control.accept_losses(&steps.id, is_known).await.map_err(NotDone::not_yet)?;
+    }
+    Ok(())
+}
 
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
@@ -37,6 +53,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         .chain(record.map(|record| record.since_ms))
         .min();
     let late_batches = rule_out_late_batches(leg, stopped_at_ms.unwrap_or(0)).await;
+    accept_known_losses(steps, &topics).await?;
     let repair = steps.find_damage(leg, findings).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;

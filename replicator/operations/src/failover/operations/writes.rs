@@ -92,7 +92,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     // The permissions for a failover may have been stored before the changes.
     write_permissions.retain(|acl| !changes.delete.contains(acl));
     let mut lasting = needs.missing_acls(&steps.without_own(alias, present.clone()).await);
-    let ClusterAcls { of_topics: of_new_topics, of_applications: mut locking } =
+    let ClusterAcls { of_topics: of_new_topics, of_applications: mut locking, .. } =
         cluster_acls::sorted(lasting.clone());
     locking.retain(present.lock_out_matcher());
     let wanted = write_permissions.iter().chain(&changes.create).chain(&of_new_topics);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_client::Cluster;
-use strait_failover::permissions::{Applications, Closing, ClusterAcls, writable_names};
+use strait_failover::permissions::{Applications, Closing, ClusterAcls, Login, writable_names};
 use strait_failover::readiness::facts::{AccessFacts, Known};
 use strait_replicator_core::acl_plan::{ByPattern, TopicAcl, TopicPattern};
 use strait_replicator_core::selection::TopicFilter;
@@ -19,10 +19,11 @@ use crate::permissions::probes::any_connection;
 /// The ACLs of a cluster; `None` if it has no authorizer.
 type AclsIfAny = Option<ClusterAcls>;
 
-/// Remembers the source's ACLs, because they matter most when the source no longer answers.
+/// Remembers the source's ACLs and logins, because they matter most when the source no longer answers.
 #[derive(Default)]
 pub(super) struct AccessChecker {
     last_of_source: Option<AclsIfAny>,
+    last_logins: BTreeSet<Login>,
 }
 
 impl AccessChecker {
@@ -71,17 +72,35 @@ impl AccessChecker {
                 .await
                 .unwrap_or_default(),
         };
+        let groups =
+            TopicFilter::new(&flow.groups, &flow.excluded_groups()).map_err(|error| error.to_string());
+        let sasl = configured.clusters.get(&flow.source).and_then(|cluster| cluster.sasl.as_ref());
+        let own = sasl.and_then(|sasl| sasl.user()).map(|name| format!("User:{name}"));
+        let applications =
+            groups.as_ref().map(|groups| Applications { topics, groups, own_principal: own.as_deref() });
+        let (mut rights_left_behind, mut missing_logins) = (Vec::new(), Ok(Vec::new()));
+        if let (Ok(applications), Ok(Some(source))) = (&applications, &source) {
+            if let Some(Ok(Some(target))) = &target {
+                rights_left_behind = applications.rights_left_behind(source, target);
+            }
+            // The sync of users has a check of its own. A source that does not list its users may have none.
+            if !flow.sync_scram_users
+                && let Ok(all) = clusters.ask(&flow.source, logins).await
+            {
+                self.last_logins = all;
+            }
+            let used = applications.logins(source, self.last_logins.clone());
+            if !flow.sync_scram_users && !used.is_empty() {
+                missing_logins =
+                    clusters.ask(&flow.target, logins).await.map(|present| Vec::from_iter(&used - &present));
+            }
+        }
         let missing_acls = target.map(|target| {
             let Some(target) = target? else { return Ok(Vec::new()) };
             let source = source?
                 .as_ref()
                 .ok_or_else(|| format!("{} has an authorizer, but {} has none", flow.target, flow.source))?;
-            let groups =
-                TopicFilter::new(&flow.groups, &flow.excluded_groups()).map_err(|error| error.to_string())?;
-            let sasl = configured.clusters.get(&flow.source).and_then(|cluster| cluster.sasl.as_ref());
-            let own = sasl.and_then(|sasl| sasl.user()).map(|name| format!("User:{name}"));
-            Ok(Applications { topics, groups: &groups, own_principal: own.as_deref() }
-                .missing_acls(source, &target))
+            Ok(applications.map_err(String::clone)?.missing_acls(source, &target))
         });
         let lacks = async |alias: &String| {
             let refused = clusters.ask(alias, |cluster| may_not_change_acls(cluster, alias)).await;
@@ -91,6 +110,8 @@ impl AccessChecker {
         AccessFacts {
             still_open,
             missing_acls,
+            rights_left_behind,
+            missing_logins,
             closed_copies,
             hidden_topics,
             cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),
@@ -132,6 +153,11 @@ fn closed_copies(
 /// A cluster without an authorizer reports every operation as allowed.
 async fn may_not_change_acls(cluster: Cluster, alias: &str) -> Known<bool> {
     Ok(!lacking(&any_connection(&cluster).await?, &[Need::to_change_acls(alias)]).await?.is_empty())
+}
+
+pub(super) async fn logins(cluster: Cluster) -> Known<BTreeSet<Login>> {
+    let users = cluster.describe_scram_users().await.map_err(|error| error.to_string())?;
+    Ok(users.into_iter().map(|user| (user.name, user.mechanism)).collect())
 }
 
 async fn read_acls(cluster: Cluster) -> Known<AclsIfAny> {

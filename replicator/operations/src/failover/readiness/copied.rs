@@ -16,7 +16,6 @@ use tokio::time::Instant;
 use super::history::KeptHistory;
 use super::lock;
 use super::topics::Copied;
-use super::writers::RemotePartition;
 
 /// Between two measurements of a rate.
 const RATE_SECONDS: f64 = 5.0;
@@ -90,19 +89,6 @@ pub(super) fn copied_topics(status: &FlowStatus) -> Copied {
         }
     }
     copied
-}
-
-pub(super) fn remote_partitions(status: &FlowStatus, flow: &Flow) -> Vec<RemotePartition> {
-    let has_producer_id = flow.has_producer_id();
-    let partitions = status.partitions.iter().map(|partition| RemotePartition {
-        place: (partition.remote_topic.clone(), partition.partition),
-        // A partition that waits to continue an existing copy does not know yet where that copy ends.
-        end: partition
-            .target_offset
-            .filter(|end| *end > 0 || partition.state != StateName::Waiting)
-            .filter(|_| has_producer_id && partition.has_reached_known_end()),
-    });
-    partitions.collect()
 }
 
 pub(super) fn copy_facts(

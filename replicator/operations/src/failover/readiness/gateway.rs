@@ -6,6 +6,7 @@ use strait_client::Cluster;
 use strait_failover::readiness::facts::{GatewayFacts, Known};
 use strait_replicator_flow::configuration::Flow;
 
+use super::acls::logins;
 use super::clusters::Clusters;
 use crate::failover::FailoverContext;
 use crate::failover::gateway::{GatewayInstance, synced_groups, unfit_topics};
@@ -33,10 +34,10 @@ pub(super) async fn look(
     }
     let missing_users = match usage.scram_users.is_empty() {
         true => Ok(Vec::new()),
-        false => clusters
-            .ask(&flow.target, scram_users)
-            .await
-            .map(|users| usage.scram_users.keys().filter(|user| !users.contains(*user)).cloned().collect()),
+        false => clusters.ask(&flow.target, logins).await.map(|logins| {
+            let users = BTreeSet::from_iter(logins.into_iter().map(|(name, _)| name));
+            usage.scram_users.keys().filter(|user| !users.contains(*user)).cloned().collect()
+        }),
     };
     let names = |is_named: &dyn Fn(&GatewayInstance) -> bool| {
         gateway.instances.iter().filter(|one| is_named(one)).map(|one| one.name.clone()).collect()
@@ -72,9 +73,4 @@ async fn in_use(cluster: Cluster, topics: &[String]) -> Known<(BTreeSet<String>,
         topics.iter().filter(|topic| metadata.topics.contains_key(*topic)).cloned().collect(),
         groups.map(|group| group.group_id).collect(),
     ))
-}
-
-async fn scram_users(cluster: Cluster) -> Known<BTreeSet<String>> {
-    let users = cluster.describe_scram_users().await.map_err(|error| error.to_string())?;
-    Ok(users.into_iter().map(|user| user.name).collect())
 }

@@ -8,17 +8,18 @@ use strait_failover::readiness::facts::{
     ClusterFacts, CopyFacts, Facts, Known, Outage, SelectionFacts, SourceTopic,
 };
 use strait_failover::scale::Scale;
+use strait_failover::verification::FindingKind;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::{Flow, Routes};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, SchemasState};
 
 use super::acls::AccessChecker;
-use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
+use super::copied::{Rates, copied_topics, copy_facts, groups_facts, synced_facts};
 use super::history::KeptHistory;
+use super::open_transactions::OpenTransactions;
 use super::selection::{self, CompiledSelection};
-use super::writers::{Writers, since_clients_left};
-use super::{Evaluations, brokers, gateway, history, reverse, schemas, stranded, topics};
+use super::{Evaluations, brokers, gateway, history, reverse, schemas, stranded, topics, worker_reports};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
 use crate::wait::Wait;
@@ -31,7 +32,7 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Default)]
 pub(super) struct Looker {
     rates: Rates,
-    writers: Writers,
+    open_transactions: OpenTransactions,
     selection: CompiledSelection,
     access: AccessChecker,
     way_back: reverse::KnownWayBack,
@@ -62,7 +63,8 @@ impl Looker {
             unowned.for_each(|one| one.state = StateName::Paused);
         }
         let copied = copied_topics(&status);
-        let remote = remote_partitions(&status, flow);
+        let remote =
+            Vec::from_iter(status.partitions.iter().map(|one| (one.remote_topic.clone(), one.partition)));
         let (source, target) = (flow.source.as_str(), flow.target.as_str());
         let rules = self.selection.of(flow);
         if let (Some(running), Ok(rules)) = (context.flows.get(id), rules) {
@@ -75,30 +77,17 @@ impl Looker {
         let mut returning = copied.clone();
         returning.retain(|topic, _| of_applications.contains(topic.as_str()));
         let way_back = self.way_back.of(context, flow, returning.clone());
-        let (writers, copies_back) = (&mut self.writers, reverse::copies_back(way_back));
-        writers.is_watched = context.active_record(flow).is_ok_and(|record| {
-            record.is_some_and(|record| record.source == target && record.has_all_at(source))
-        });
+        let open_transactions = &mut self.open_transactions;
         // If single topics have moved, one flow of the pair may have none left, or only the copies of deleted ones.
         let is_split =
             [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
         let leftovers = context.leftovers(flow).ok().filter(|_| is_split).unwrap_or_default();
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
-        let (
-            source_topics,
-            target_topics,
-            disks,
-            other_writers,
-            reverse,
-            clocks,
-            credentials,
-            selection,
-            access,
-        ) = tokio::join!(
+        let (source_topics, target_topics, disks, _, reverse, clocks, credentials, selection, access) = tokio::join!(
             clusters.ask(source, |cluster| topics::of_source(cluster, &copied)),
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
             clusters.ask(target, brokers::disks),
-            clusters.ask(target, |cluster| writers.look(cluster, remote, copies_back)),
+            clusters.ask(target, |cluster| open_transactions.look(cluster, remote)),
             reverse::look(context, clusters, flow, way_back, &returning, &status),
             async {
                 tokio::join!(
@@ -110,21 +99,12 @@ impl Looker {
             selection::look(clusters, source, rules, &of_applications, &leftovers),
             self.access.look(clusters, &configured, flow, &of_applications),
         );
-        let other_writers = other_writers.map(|found| {
-            let mut found = since_clients_left(context, flow, found);
-            let routes = Routes::new(configured.flows.iter().filter(|flow| !flow.paused));
-            let written = BTreeSet::from_iter(
-                found.iter().filter(|one| !one.is_copied_back).map(|one| one.remote_topic.clone()),
-            );
-            let circling = copied.iter().filter(|(topic, remote)| {
-                written.contains(*remote) && routes.hops_back(flow, topic, remote).is_some()
-            });
-            let circling = BTreeSet::from_iter(circling.map(|(_, remote)| remote));
-            for writer in &mut found {
-                writer.is_copied_back |= circling.contains(&writer.remote_topic);
-            }
-            found
-        });
+        evaluations.audits.await_first_round(flow).await;
+        let (strays, losses): (Vec<_>, Vec<_>) = evaluations
+            .audits
+            .losses
+            .open(id)
+            .partition(|one| one.reason == FindingKind::WrittenAtTarget.as_str());
         let now_ms = unix_ms();
         let mut unknown_configs = Vec::new();
         let source_topics = known_source_topics(
@@ -159,6 +139,7 @@ impl Looker {
         let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let gateway = Box::pin(gateway::look(context, clusters, flow)).await;
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
+        let reported = worker_reports::read(context, id).unwrap_or_default().facts;
         Some(Facts {
             flow: id.to_owned(),
             now_ms,
@@ -169,16 +150,23 @@ impl Looker {
             target_topics: with_configs(target_topics, target, &mut unknown_configs),
             unknown_configs,
             not_copied: problems.map(|topic| (topic.topic.clone(), topic.reason.clone())).collect(),
+            mistaken_for_copies: selection::mistaken_for_copies(rules, &configured, flow, &status),
             groups: groups_facts(&status, flow, self.changelogs.clone(), &mut self.rates),
             synced: synced_facts(&status),
             schemas: schemas::facts(&configured.clusters, flow, &status.schemas),
             is_synced_elsewhere: status.is_synced_elsewhere,
             selection,
             access,
+            open_losses: losses.into_iter().map(|one| (one.topic, one.reason)).collect(),
+            uncompared_partitions: evaluations.audits.backlog(flow, &status.partitions).comparing
+                + reported.iter().map(|(_, shards, _)| shards.audit.comparing).sum::<usize>(),
             verification: context.control.intact_document(id, verification::SUMMARY),
             drill: context.control.intact_document(id, LAST_DRILL),
             disks,
-            other_writers,
+            stray_records: strays
+                .into_iter()
+                .map(|one| (one.topic, one.partition, one.first_offset))
+                .collect(),
             reverse,
             gateway,
             next_step_if_inactive: status
@@ -190,7 +178,7 @@ impl Looker {
                 has_application_topics: !of_applications.is_empty() || has_handed_over,
                 own_topics,
                 is_shared,
-                open_at_target: self.writers.open_transactions(),
+                open_at_target: self.open_transactions.found(),
                 same_offsets: super::copied::same_offsets_facts(&status, flow),
                 ..copy_facts(status, &mut self.rates, kept, now_ms)
             },

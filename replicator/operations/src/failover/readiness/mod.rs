@@ -22,8 +22,8 @@ mod schemas;
 mod brokers;
 // Certificates and tokens.
 mod credentials;
-// Who else writes to remote topics.
-mod writers;
+// Transactions that earlier versions have left open.
+mod open_transactions;
 // Whether a flow in the other direction can run.
 mod reverse;
 // What would have been lost, over a day.
@@ -44,6 +44,7 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
+use super::verification::Audits;
 use super::way_back::with_moved_topics;
 use crate::control::ControlError;
 pub(super) use clusters::Clusters;
@@ -66,6 +67,7 @@ const SECOND_LOOK: Duration = Duration::from_secs(3);
 #[derive(Clone)]
 pub struct Evaluations {
     context: FailoverContext,
+    audits: Audits,
     clusters: Clusters,
     credentials: CheckedCredentials,
     flows: Arc<Mutex<BTreeMap<String, Arc<Evaluated>>>>,
@@ -107,9 +109,9 @@ fn longest(one: Option<f64>, other: Option<f64>) -> Option<f64> {
 }
 
 impl Evaluations {
-    pub(super) fn new(context: FailoverContext) -> Self {
+    pub(super) fn new(context: FailoverContext, audits: Audits) -> Self {
         let clusters = Clusters::new(context.clone());
-        Self { context, clusters, credentials: CheckedCredentials::default(), flows: Arc::default() }
+        Self { context, audits, clusters, credentials: CheckedCredentials::default(), flows: Arc::default() }
     }
 
     /// What was found last, here and by the flow's other workers; nothing before the first look.
@@ -204,6 +206,16 @@ impl Evaluations {
         let readiness = self.of_whole_flow(&checked);
         *lock(&known.latest) = Some(checked);
         Ok(readiness)
+    }
+
+    /// Looks at a flow that has just started. A failure may still pass, so it is left to the regular looks.
+    pub(super) async fn show_if_ready(&self, flow: &str) {
+        if let Some(known) = self.of_flow(flow).filter(|_| self.context.status.runs_here(flow))
+            && let Some(checked) =
+                self.look(flow, &known).await.filter(|checked| checked.own.readiness.is_ready)
+        {
+            *lock(&known.latest) = Some(checked);
+        }
     }
 
     /// What a failover would have lost in each minute of the last day, the oldest first.

@@ -41,13 +41,6 @@ impl KnownWayBack {
     }
 }
 
-/// Whether a running flow copies back what others write to remote topics.
-pub(super) fn copies_back(reverse: &Result<Reverse, String>) -> bool {
-    reverse.as_ref().is_ok_and(|reverse| {
-        reverse.way_back == WayBack::Inverse && reverse.existing.as_ref().is_some_and(|flow| !flow.paused)
-    })
-}
-
 /// `copied` and `status` are those of the `forward` flow.
 pub(super) async fn look(
     context: &FailoverContext,

@@ -6,7 +6,8 @@ use strait_client::Metadata;
 use strait_failover::readiness::facts::{Known, SelectionFacts};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::{Leftovers, selected_topics};
+use strait_replicator_flow::flow::{Leftovers, Monitored, selected_topics};
+use strait_replicator_flow::status::{FlowStatus, TopicState};
 
 use super::clusters::Clusters;
 
@@ -53,6 +54,30 @@ pub(super) async fn look(
     };
     let metadata = clusters.ask(source, all).await?;
     Ok(among(&selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect()))
+}
+
+/// The selected topics that are left out as copies from the target, although their names begin with the alias of no known cluster.
+pub(super) fn mistaken_for_copies(
+    selection: &Known<FlowSelection>,
+    configured: &Monitored,
+    flow: &Flow,
+    status: &FlowStatus,
+) -> Vec<String> {
+    let Ok(selection) = selection else { return Vec::new() };
+    let is_alias = |name: &str| {
+        name == selection.target_alias
+            || configured.clusters.contains_key(name)
+            || configured.flows.iter().chain([flow]).any(|other| other.name_of_source() == name)
+    };
+    let left_out =
+        status.not_copied.iter().filter(|one| one.state == TopicState::FromTarget).map(|one| &one.topic);
+    let mistaken = left_out.filter(|topic| {
+        selection.policy.is_cycle(topic, &selection.target_alias)
+            && selection.filter.includes(topic)
+            && !selection.is_housekeeping(topic)
+            && !selection.policy.topic_source(topic).is_some_and(is_alias)
+    });
+    mistaken.cloned().collect()
 }
 
 /// The topics that are named like changelogs of Kafka Streams, each with whether the flow selects it.

@@ -1,6 +1,5 @@
-//! The newest records of each partition compared, as the last step of a planned move.
+//! The newest records of each partition compared, for a drill.
 
-use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,19 +25,18 @@ const AT_ONCE: usize = 64;
 const LIMIT: Duration = Duration::from_secs(60);
 
 impl Verifications {
-    /// Compares the last records of each partition that the flow has copied, in all topics or in the given ones. A partition
+    /// Compares the last records of each partition that the flow has copied. A partition
     /// that cannot be compared is an error. The last records of a compacted partition say little, so these are only counted.
     pub(crate) async fn compare_end(
         &self,
         flow: Flow,
-        topics: Option<BTreeSet<String>>,
         records: u64,
     ) -> Result<(VerificationResult, usize), VerifyError> {
         let (mut answer, answered) = oneshot::channel();
         let context = self.context.clone();
         let job = async move {
             let compared = tokio::select! {
-                compared = compare(&context, flow, topics, records) => compared,
+                compared = compare(&context, flow, records) => compared,
                 () = answer.closed() => return,
             };
             // Whoever asked may be gone.
@@ -52,14 +50,12 @@ impl Verifications {
 async fn compare(
     context: &FailoverContext,
     flow: Flow,
-    topics: Option<BTreeSet<String>>,
     records: u64,
 ) -> Result<(VerificationResult, usize), VerifyError> {
     let scope = Scope::default();
     let limit = context.scale(&flow).apply(LIMIT);
     let mut sides = in_time(limit, Sides::of(context, flow)).await?;
     let mut copied = in_time(limit, sides.partitions(&scope)).await?.copied;
-    copied.retain(|copied| topics.as_ref().is_none_or(|topics| topics.contains(&copied.name.topic)));
     let compacted = copied.extract_if(.., |copied| sides.settings(&copied.name.topic).is_compacted).count();
     let pace = Pace::new(context.status.clone(), String::new(), 0);
     let work = Work { sides: &sides, scope: &scope, pace: &pace, is_tail_only: true, show: &|_| {} };

@@ -49,8 +49,18 @@ impl Work<'_> {
                  initial_offset"
             );
         }
-        if logs.source.has_record(expected..skipped.end).await? {
-            let last = skipped.end - 1;
+        // Records are deleted from the start of a log, so the accepted ranges reach back from the first one that is left.
+        let mut end = skipped.end;
+        while let Some((first, _)) = copied
+            .accepted_losses
+            .iter()
+            .find(|(first, last)| *first < end && end - 1 <= *last && end > expected)
+        {
+            end = *first;
+        }
+        if logs.source.has_record(expected..end).await? {
+            let last = end - 1;
+            entry.not_found = Some((entry.not_found.map_or(expected, |(first, _)| first), last));
             entry.leave_out(format!(
                 "source offsets {expected} to {last} were not found at the target: they were deleted there, or never copied"
             ));

@@ -37,6 +37,8 @@ pub enum VerifyError {
     Log(#[from] LogError),
     #[error("{topic}-{partition} can't be compared: {reason}")]
     NotComparable { topic: String, partition: i32, reason: String },
+    #[error("failed to write tombstones to {topic}-{partition} at the target: {reason}")]
+    NotRepaired { topic: String, partition: i32, reason: String },
     #[error("the comparison of the source and the target did not finish within {0:?}")]
     TooSlow(Duration),
     #[error("too many comparisons are queued; try again later")]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::{Cluster, ListOffsetsAt};
+use strait_failover::verification::{Mark, Rules, marks};
 use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules, without_append_time};
 use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader, ReadAhead};
@@ -200,6 +201,29 @@ impl Log {
             }
         }
         Ok(false)
+    }
+
+    /// The first records at these offsets.
+    pub(super) async fn first_marks(
+        &self,
+        rules: &Rules,
+        range: Range<i64>,
+        count: usize,
+    ) -> Result<Vec<Mark>, LogError> {
+        let (mut reading, mut first) = (self.read(range.start, range.end), Vec::new());
+        while first.len() < count
+            && let Some((batches, _)) = reading.next().await?
+        {
+            for batch in batches {
+                let marks = marks(&batch, rules).map_err(|source| self.wrong(range.start, source))?;
+                first.extend(marks.into_iter().filter(|mark| range.contains(&mark.offset)));
+                if first.len() >= count {
+                    break;
+                }
+            }
+        }
+        first.truncate(count);
+        Ok(first)
     }
 
     fn fetch(&self, offset: i64) -> JoinHandle<Result<PartitionData, LogError>> {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use strait_client::ListOffsetsAt;
-use strait_failover::verification::{Mark, Rules, Search, marks};
+use strait_failover::verification::{Rules, Search, marks};
 use strait_replicator_flow::flow::{CopiedPartition, Direction, StoredCopy};
 
 use super::log::{Log, LogError};
@@ -147,7 +147,7 @@ impl MatchingOffsets<'_> {
         log: &Log,
         within: &Range<i64>,
     ) -> Result<Range<i64>, LogError> {
-        let first = self.first_of(of, wanted.clone(), 1).await?.first().copied();
+        let first = of.first_marks(self.rules, wanted.clone(), 1).await?.first().copied();
         let Some(first) = first.filter(|first| first.time_ms >= 0 && !self.rules.ignores_times) else {
             return Ok(within.clone());
         };
@@ -175,7 +175,7 @@ impl MatchingOffsets<'_> {
         log: &Log,
         within: Range<i64>,
     ) -> Result<Option<Found>, LogError> {
-        let wanted = self.first_of(of, wanted, WANTED).await?;
+        let wanted = of.first_marks(self.rules, wanted, WANTED).await?;
         let (mut search, mut passed) = (Search::new(wanted.clone()), Vec::new());
         if search.is_empty() {
             return Ok(None);
@@ -202,22 +202,5 @@ impl MatchingOffsets<'_> {
             tokio::task::yield_now().await;
         }
         Ok(None)
-    }
-
-    async fn first_of(&self, log: &Log, range: Range<i64>, count: usize) -> Result<Vec<Mark>, LogError> {
-        let (mut reading, mut first) = (log.read(range.start, range.end), Vec::new());
-        while first.len() < count
-            && let Some((batches, _)) = reading.next().await?
-        {
-            for batch in batches {
-                let marks = marks(&batch, self.rules).map_err(|source| log.wrong(range.start, source))?;
-                first.extend(marks.into_iter().filter(|mark| range.contains(&mark.offset)));
-                if first.len() >= count {
-                    break;
-                }
-            }
-        }
-        first.truncate(count);
-        Ok(first)
     }
 }

@@ -1,17 +1,23 @@
 //! Both sides of a flow compared record by record, while it runs.
 
+// Compares both sides all the time.
+mod audit;
 // The last values of compacted topics.
 mod compacted;
 // Finds the parts of a partition that cannot be compared.
 mod coverage;
-// The end of the copy, for planned failovers.
+// The end of the copy, for drills.
 mod copy_end;
+// Offsets that precede the offset map.
+pub(super) mod earlier_copy;
 // Why nothing is compared.
 mod error;
 // What the target keeps of verifications.
 mod kept;
 // One side of a partition.
 mod log;
+// The losses and differences that are open, and how a person accepts them.
+mod losses;
 // Offsets that belong together.
 mod matching_offsets;
 // How fast it is read.
@@ -43,9 +49,11 @@ use tokio::time::sleep;
 use tracing::{error, warn};
 
 use super::FailoverContext;
+pub use audit::Audits;
 pub use error::VerifyError;
 pub(crate) use kept::SUMMARY;
 use kept::{Kept, Order};
+pub use losses::{Accepted, ListedLoss, Losses};
 use run::{Running, Shown, run};
 
 /// Between looks at verifications that this daemon should resume.
@@ -60,6 +68,7 @@ type Job = Pin<Box<dyn Future<Output = ()> + Send>>;
 #[derive(Clone)]
 pub struct Verifications {
     context: FailoverContext,
+    pub audits: Audits,
     /// Those that run here, by flow and id.
     running: Arc<Mutex<BTreeMap<(String, String), Running>>>,
     jobs: mpsc::Sender<Job>,
@@ -70,7 +79,13 @@ pub struct Verifications {
 impl Verifications {
     pub(super) fn new(context: FailoverContext) -> Self {
         let (jobs, waiting) = mpsc::channel(MOST_WAITING);
-        Self { context, running: Arc::default(), jobs, waiting: Arc::new(Mutex::new(Some(waiting))) }
+        Self {
+            audits: Audits::new(context.clone()),
+            context,
+            running: Arc::default(),
+            jobs,
+            waiting: Arc::new(Mutex::new(Some(waiting))),
+        }
     }
 
     /// Continues verifications that were begun here before a start, or that another daemon left. Works forever.
@@ -90,7 +105,9 @@ impl Verifications {
     fn start_thread(&self) -> std::io::Result<()> {
         let waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).take();
         let Some(mut waiting) = waiting else { return Ok(()) };
+        let audits = self.audits.clone();
         let work = move || async move {
+            tokio::task::spawn_local(audits.run());
             while let Some(job) = waiting.recv().await {
                 tokio::spawn(job);
             }

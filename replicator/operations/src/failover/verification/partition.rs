@@ -45,6 +45,17 @@ impl Work<'_> {
             Ok(Some(reason)) => (entry.progress, entry.reason) = (PartitionProgress::NotComparable, reason),
             Ok(None) => entry.progress = PartitionProgress::Done,
         }
+        let has_failed = entry.tally.differences.records() > 0 || entry.why_incomplete().is_some();
+        let accepted = self.sides.accepted(copied).iter().filter(|_| has_failed);
+        let accepted = accepted.map(|one| {
+            format!(
+                "the difference {} at offsets {} to {} is accepted",
+                one.reason, one.first_offset, one.last_offset
+            )
+        });
+        let reasons =
+            Some(entry.reason.clone()).filter(|reason| !reason.is_empty()).into_iter().chain(accepted);
+        entry.reason = Vec::from_iter(reasons).join("; ");
         (self.show)(entry);
         Ok(())
     }
@@ -71,7 +82,7 @@ impl Work<'_> {
     }
 
     /// Compares all ranges that the scope chooses. Returns a reason if nothing can be compared.
-    async fn compare_ranges(
+    pub(super) async fn compare_ranges(
         &self,
         copied: &CopiedPartition,
         logs: &Logs,

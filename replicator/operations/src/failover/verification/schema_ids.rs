@@ -14,6 +14,7 @@ use crate::failover::context::FailoverContext;
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// For the source and for the target, what each id is compared as; or why that is not known.
+#[derive(Clone)]
 pub(super) struct CommonIds(Result<[Arc<BTreeMap<i32, i32>>; 2], String>);
 
 /// The ids of one log.

@@ -1,10 +1,14 @@
 //! Both clusters of a flow, and what is known of its copy before records are compared.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use strait_client::{Cluster, Metadata, Topic, TopicConfig};
+use strait_failover::Place;
 use strait_failover::switch_point::SwitchPoint;
-use strait_failover::verification::{Known, PartitionProgress, PartitionVerification, Rules, Scope};
+use strait_failover::verification::{
+    FindingKind, Known, PartitionProgress, PartitionVerification, Rules, Scope,
+};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
@@ -14,21 +18,23 @@ use strait_replicator_flow::flow::{
     CopiedPartition, Direction, HiddenTopicSearch, StoredCopy, WritersBeside, selected_topics,
 };
 use strait_replicator_flow::partition_reader::ReadAhead;
-use strait_replicator_flow::status::HiddenTopic;
+use strait_replicator_flow::status::{HiddenTopic, LedgerEntry};
 
 use super::VerifyError;
+use super::losses::Losses;
 use super::schema_ids::CommonIds;
 use crate::failover::FailoverContext;
 use crate::failover::pair::SWITCH_POINT;
 
 /// Connections of a verification's own, so that no fetch of the copy waits behind one of it.
+#[derive(Clone)]
 pub(super) struct Sides {
     pub(super) source: Cluster,
     pub(super) target: Cluster,
     /// The logs of each cluster use these answers.
     pub(super) source_ahead: ReadAhead,
     pub(super) target_ahead: ReadAhead,
-    pub(super) copy: StoredCopy,
+    pub(super) copy: Arc<StoredCopy>,
     pub(super) schema_ids: CommonIds,
     flow: Flow,
     /// The flow in the other direction, if this daemon has one.
@@ -39,6 +45,8 @@ pub(super) struct Sides {
     others: WritersBeside,
     leftovers: Leftovers,
     settings: BTreeMap<String, TopicSettings>,
+    /// What the audit has found, and a person has accepted.
+    accepted: BTreeMap<Place, Vec<LedgerEntry>>,
     /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
     halted: BTreeMap<(String, i32), StateName>,
     /// An operation has moved clients between the clusters, so applications have written at both.
@@ -74,6 +82,8 @@ pub(super) struct TopicSettings {
     /// The age at which the target deletes records. `None` if it keeps them, and also if the source only compacts them, because the
     /// target is then not meant to delete them either.
     pub(super) retention_ms: Option<i64>,
+    /// The target deletes records by size, or the configs are not known. It may then rightly lack records of any age.
+    pub(super) may_delete_young_records: bool,
     /// The target stamps its own time.
     has_own_times: bool,
     /// One of them does.
@@ -89,6 +99,15 @@ impl Sides {
     pub(super) async fn of(context: &FailoverContext, flow: Flow) -> Result<Self, VerifyError> {
         let (source, target) =
             tokio::try_join!(context.connect(&flow.source), context.connect(&flow.target))?;
+        Self::on(context, flow, (source, target)).await
+    }
+
+    /// The same for a caller that has its own connections.
+    pub(super) async fn on(
+        context: &FailoverContext,
+        flow: Flow,
+        (source, target): (Cluster, Cluster),
+    ) -> Result<Self, VerifyError> {
         let copy = StoredCopy::find(&flow, &source, &target).await?;
         let copy = copy.ok_or_else(|| VerifyError::NothingCopied(flow.id()))?;
         let policy = flow.policy().map_err(|problem| VerifyError::Configuration(problem.allowed))?;
@@ -111,7 +130,8 @@ impl Sides {
             target,
             source_ahead: ReadAhead::default(),
             target_ahead: ReadAhead::default(),
-            copy,
+            copy: Arc::new(copy),
+            accepted: Losses::new(context.clone()).accepted_differences(&flow.id()),
             back,
             anonymous_until,
             flow,
@@ -138,6 +158,9 @@ impl Sides {
         }));
         partitions.retain(|one| selected.contains(&one.name.topic));
         for one in &mut partitions {
+            let holes =
+                self.accepted(one).iter().filter(|one| one.reason == FindingKind::MissingAtTarget.as_str());
+            one.accepted_losses.extend(holes.map(|hole| (hole.first_offset, hole.last_offset)));
             let until = self
                 .anonymous_until
                 .as_ref()
@@ -168,6 +191,9 @@ impl Sides {
                 at_target.get(&remote).and_then(|configs| configs.get("retention.ms")?.parse().ok());
             let settings = TopicSettings {
                 retention_ms: retention_ms.filter(|retention_ms| is_deleted_at_both && *retention_ms >= 0),
+                may_delete_young_records: !at_source.contains_key(&topic)
+                    || !at_target.contains_key(&remote)
+                    || is_deleted_at_both && !has(&at_target, &remote, "retention.bytes", "-"),
                 is_compacted: either("cleanup.policy", "compact"),
                 is_deleted: either("cleanup.policy", "delete"),
                 has_append_times: either("message.timestamp.type", "LogAppendTime"),
@@ -228,6 +254,11 @@ impl Sides {
         all.filter(|name| !copied.contains(name)).map(result).collect()
     }
 
+    /// The differences of a partition that a person has accepted.
+    pub(super) fn accepted(&self, copied: &CopiedPartition) -> &[LedgerEntry] {
+        self.accepted.get(&(copied.name.topic.clone(), copied.name.partition)).map_or(&[], Vec::as_slice)
+    }
+
     /// The state of a partition that does not copy until somebody acts.
     pub(super) fn halted(&self, copied: &CopiedPartition) -> Option<StateName> {
         let state = self.halted.get(&(copied.name.topic.clone(), copied.name.partition)).copied();
@@ -285,7 +316,7 @@ impl Sides {
                 // Applications and other flows write to a topic that keeps its name.
                 has_other_writers: self.have_clients_moved || self.remote_topic(topic) == *topic,
                 keeps_offsets: self.flow.keeps_offsets(topic),
-                losses: copied.losses.clone(),
+                losses: copied.accepted_losses.clone(),
             },
         }
     }

@@ -66,6 +66,15 @@ pub(super) async fn look_for(
     Ok(())
 }
 
+/// Whether the target has all records of these source offsets somewhere.
+pub(super) async fn has_all(pace: &Pace, logs: &Logs, offsets: Range<i64>) -> Result<bool, LogError> {
+    let (target, mut entry) =
+        (logs.target.clone().complete_at(0..i64::MAX), PartitionVerification::default());
+    let wanted = Marks::new(&logs.source, offsets, &logs.rules, pace);
+    search(wanted, &target, ("were copied", true), &mut UsedRecords::default(), &mut entry).await?;
+    Ok(entry.tally.differences.records() == 0 && entry.not_compared.is_empty())
+}
+
 /// `origin` describes the wanted records for a person.
 async fn search(
     mut wanted: Marks<'_>,

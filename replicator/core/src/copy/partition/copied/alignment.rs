@@ -42,7 +42,7 @@ impl Copied {
         }
     }
 
-    /// The remote partition is empty, as after a recopy, so it has no late records and no copies.
+    /// The remote partition is empty, as after a recopy, so it has no late records and no fillers.
     pub(in crate::copy::partition) fn forget_differences(&mut self) {
         self.is_shifted = false;
         let differs = |alignment: &Alignment| !alignment.late.is_empty() || alignment.last_copy.is_some();

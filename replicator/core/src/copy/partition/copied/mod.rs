@@ -2,12 +2,10 @@
 
 // What the position records about equal offsets.
 mod alignment;
-// A loss that the end of the log does not show.
-mod newest_copy;
 // Continuing after the target has lost records.
 mod truncated_target;
 
-use self::newest_copy::NewestCopy;
+use super::continuity::Fetched;
 use super::rules::Delivery;
 use crate::copy::identity::Identity;
 use crate::copy::position::{Position, Sequences, TargetEnd, Truncation};
@@ -24,6 +22,8 @@ pub(super) struct Copied {
     /// A move or the planner has chosen the position, and the target's end was not read since. Unlike one that results from a reset, it
     /// relies on the records below its target offset. It is stored without a map, by which the next instance recognizes it.
     pub(super) is_unused: bool,
+    /// A reset has passed offsets that another tool may have copied, so the map is to begin behind the target's end.
+    pub(super) awaits_other_copy: bool,
     /// The position must be stored.
     is_changed: bool,
     /// The position means nothing: it is never stored.
@@ -34,7 +34,7 @@ pub(super) struct Copied {
     is_shifted: bool,
     /// Source and target offset of the newest record that is known to be at the target.
     last_record: Option<(i64, i64)>,
-    newest_copy: NewestCopy,
+    pub(super) fetched: Fetched,
     /// The source offset behind the newest record at the target, or that of a position that was stored since. A stored position may be
     /// as early as this, so the layout must hold from here on.
     records_end: i64,
@@ -48,12 +48,13 @@ impl Copied {
             map: map_of(&position),
             adopts_sequences,
             is_unused: adopts_sequences && position.map.is_empty(),
+            awaits_other_copy: false,
             is_changed: false,
             is_held: false,
             is_map_broken: false,
             is_shifted: position.target_offset > position.source_offset,
             last_record: None,
-            newest_copy: NewestCopy::Unknown,
+            fetched: Fetched::default(),
             records_end: position.source_offset,
             repeated: 0,
             position,
@@ -89,12 +90,6 @@ impl Copied {
         self.is_changed = !self.is_held;
     }
 
-    pub(super) fn set_accepted_fetch(&mut self, accepted: Option<(i64, i32)>) {
-        if std::mem::replace(&mut self.position.accepted_fetch, accepted) != accepted {
-            self.store_again();
-        }
-    }
-
     pub(super) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.is_changed)
     }
@@ -117,6 +112,7 @@ impl Copied {
     /// Call this after each change of the source offset.
     pub(super) fn on_moved(&mut self) {
         self.is_changed = true;
+        self.fetched.follow(&mut self.position);
         if std::mem::take(&mut self.is_map_broken) {
             self.restart_map();
         }
@@ -133,7 +129,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
-        (self.position.accepted_fetch, self.is_unused) = (None, false);
+        (self.position.fingerprint, self.fetched, self.is_unused) = (None, Fetched::default(), false);
         self.forget_target_loss();
         // The offsets that are jumped over would be translated to an offset before records that the map does not know.
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
@@ -183,6 +179,11 @@ impl Copied {
     pub(super) fn note_source_truncation(&mut self, truncation: Option<Truncation>) {
         self.is_changed |=
             std::mem::replace(&mut self.position.noticed_loss.at_source, truncation) != truncation;
+    }
+
+    /// Whether the map has no copy, although the target has so many offsets that it does not know.
+    pub(super) fn has_only_earlier_records(&self, unknown_offsets: i64) -> bool {
+        unknown_offsets > 0 && self.map.begin().target == self.map.end().target
     }
 
     pub(super) fn break_map(&mut self) {
@@ -237,7 +238,9 @@ impl Copied {
         self.position.target_offset = tail.log_end.max(expected_end);
         (self.is_changed, self.adopts_sequences) = (true, false);
         // A map that reaches beyond the log's end is of a remote partition that has been deleted since.
-        if self.position.map.is_empty() || has_unmapped || self.map.end().target > tail.log_end {
+        let is_new = self.position.map.is_empty()
+            || self.has_only_earlier_records(tail.log_end - self.map.end().target);
+        if is_new || has_unmapped || self.map.end().target > tail.log_end {
             self.restart_map();
         }
     }

@@ -1,12 +1,15 @@
 //! The public face of a partition: its settings, its position, and the changes of its phase.
 //!
-//! A driver makes four kinds of calls, and may make them in any order:
+//! A driver makes five kinds of calls, and may make them in any order:
 //!
 //! - It reads the target's end when `poll_end_question` asks for it (`target_end`). Nothing else happens before that.
 //! - It fetches at `fetch_offset`, and reports what the source has lost (`source`).
+//! - It passes each response of the source to `admit_response`, and reads the target where the loss rules ask for it (`proofs`).
 //! - It sends what `wants` names, and reports each outcome in the order of sending (`sending`).
 //! - It stores what `take_changed_position` returns, and does so at once if `take_unstored_layout` asks for it.
 
+// Calls that compare both logs with the position.
+mod proofs;
 // Calls about batches and rounds.
 mod sending;
 // Calls about the source.
@@ -16,6 +19,7 @@ mod target_end;
 
 use super::appending::Appending;
 use super::attempts::Attempts;
+use super::continuity::Continuity;
 use super::copied::Copied;
 use super::counting::Counter;
 use super::in_flight::InFlight;
@@ -23,7 +27,6 @@ use super::outcome::{Interruption, RefusedRecord};
 use super::phase::{Phase, Recovery};
 use super::rules::{Delivery, Rules, Settings, WriteRules};
 use super::same_offsets::{SameOffsetRules, SameOffsets};
-use super::source_history::SourceHistory;
 use super::window::Window;
 use super::writer::Writer;
 use crate::copy::position::{Position, Sequences};
@@ -42,7 +45,7 @@ pub struct PartitionReplicator {
     rules: Rules,
     copied: Copied,
     writer: Writer,
-    history: SourceHistory,
+    continuity: Continuity,
     phase: Phase,
     attempts: Attempts,
     /// What operators see.
@@ -63,10 +66,7 @@ impl PartitionReplicator {
         Self {
             rules: Rules::new(settings, &position),
             writer: Writer::Appending(Appending::new(settings.delivery)),
-            history: SourceHistory {
-                truncation: position.noticed_loss.at_source,
-                ..SourceHistory::default()
-            },
+            continuity: Continuity { truncation: position.noticed_loss.at_source, ..Continuity::default() },
             copied: Copied::new(position, adopt_sequences),
             phase: Phase::Recovering(Recovery::at(0, InFlight::default())),
             attempts: Attempts::new(adopt_sequences),
@@ -120,6 +120,11 @@ impl PartitionReplicator {
     /// Tells a new machine the [`filter_hash`](crate::rewrite::RecordRules::filter_hash) of the batches that it will get.
     pub fn set_filter_hash(&mut self, filter_hash: i32) {
         self.rules.filter_hash = filter_hash;
+    }
+
+    /// Whether clients have moved between the two clusters. The target can then lose its own records together with the copies.
+    pub fn set_standby(&mut self, is_standby: bool) {
+        self.rules.is_standby = is_standby;
     }
 
     /// Tells a new machine that it need not wait for earlier requests. `were_any` means that some got no response, however long ago.
@@ -194,11 +199,11 @@ impl PartitionReplicator {
 
     /// Whether the position has jumped and the state topic does not have it yet. Nothing is fetched until it does.
     pub fn awaits_stored_position(&self) -> bool {
-        self.history.is_jump_unstored
+        self.continuity.is_jump_unstored
     }
 
     pub(crate) fn await_stored_position(&mut self) {
-        self.history.is_jump_unstored = true;
+        self.continuity.is_jump_unstored = true;
     }
 
     /// Whether queued batches wait for a new layout. It is asked once, and the caller passes the partition to
@@ -214,7 +219,7 @@ impl PartitionReplicator {
     /// The state topic has the position that the partition has waited for.
     pub(crate) fn on_position_stored(&mut self) {
         self.event(|this| {
-            this.history.is_jump_unstored = false;
+            this.continuity.is_jump_unstored = false;
             let appending = this.writer.appending_mut()?;
             appending.on_position_stored();
             let cleared = appending.clear_queued(this.phase.window_mut()?, &mut this.copied, &this.rules);
@@ -334,7 +339,7 @@ impl PartitionReplicator {
         match &self.phase {
             Phase::Recovering(recovery) => recovery.check_invariants(),
             Phase::Running(window) => {
-                window.check_invariants(position, self.history.truncation.is_some());
+                window.check_invariants(position, self.continuity.truncation.is_some());
                 assert_eq!(
                     self.keeps_offsets(),
                     position.alignment.is_some(),
@@ -363,9 +368,9 @@ impl PartitionReplicator {
     }
 
     /// `None` unless the partition runs.
-    fn counter(&mut self) -> Option<(Counter<'_>, &SourceHistory)> {
-        let Self { phase, copied, writer, rules, history, .. } = self;
-        Some((Counter { window: phase.window_mut()?, copied, writer, rules }, history))
+    fn counter(&mut self) -> Option<(Counter<'_>, &Continuity)> {
+        let Self { phase, copied, writer, rules, continuity, .. } = self;
+        Some((Counter { window: phase.window_mut()?, copied, writer, rules }, continuity))
     }
 
     /// The value of a step that may interrupt the partition instead.

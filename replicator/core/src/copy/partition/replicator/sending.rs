@@ -4,13 +4,13 @@ use strait_wire::error_code::ErrorCode;
 
 use super::PartitionReplicator;
 use crate::copy::identity::Identities;
+use crate::copy::partition::continuity::Proof;
 use crate::copy::partition::in_flight::Sent;
 use crate::copy::partition::outcome::{
     BatchOutcome, Interruption, Outgoing, Progress, RefusedRecord, Wants, is_about_content,
     state_after_refusal,
 };
 use crate::copy::partition::phase::Phase;
-use crate::copy::partition::rules::Delivery;
 use crate::copy::partition::same_offsets::{Round, RoundOutcome, RoundRoom, RoundVerdict};
 use crate::copy::partition::window::RequestRoom;
 use crate::copy::state::PartitionState;
@@ -105,9 +105,7 @@ impl PartitionReplicator {
         let Some(window) = self.phase.window_mut() else { return Progress::default() };
         self.attempts.forget_failures();
         let progress = window.on_acked(sent, base_offset, &mut self.copied);
-        if self.rules.settings.delivery == Delivery::Once {
-            self.copied.note_newest_copy(sent.origin);
-        }
+        self.continuity.doubts_target &= self.continuity.proof != Proof::Complete;
         let continued = self.writer.on_acked(window, &mut self.copied, &self.rules);
         self.unless_interrupted(continued);
         progress
@@ -133,6 +131,12 @@ impl PartitionReplicator {
             return self.recover_at(now_ms);
         }
         let offset = sent.source_base;
+        if offset >= sent.source_next && code != ErrorCode::INVALID_TIMESTAMP {
+            return self.interrupt(Interruption::poisoned(format!(
+                "`offsets = \"same\"` needs fillers in the hole before offset {offset}, but the target refuses them with {code}. \
+                 Let the remote topic accept tombstones with any key, or set `offsets = \"translated\"`"
+            )));
+        }
         self.refused = Some(RefusedRecord { offset, code });
         self.interrupt(Interruption::Stop(PartitionState::Refused {
             code,
@@ -150,7 +154,7 @@ impl PartitionReplicator {
     pub fn resume_without_refused(&mut self, now_ms: u64) {
         if matches!(self.state, PartitionState::Refused { .. } | PartitionState::Poisoned { .. }) {
             self.refused = None;
-            self.rules.cuts = self.history.truncation.iter().map(|truncation| truncation.offset).collect();
+            self.rules.cuts = self.continuity.truncation.iter().map(|truncation| truncation.offset).collect();
             self.resume(now_ms);
         }
     }

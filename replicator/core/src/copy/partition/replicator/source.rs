@@ -1,12 +1,9 @@
 //! The calls by which a driver fetches, reports what the source has lost, and moves the partition to another source offset.
 
-use std::ops::ControlFlow;
-
 use super::PartitionReplicator;
-use crate::copy::partition::comparison::{AtTarget, EpochCheck, Finding};
+use crate::copy::partition::continuity::Proof;
 use crate::copy::partition::intake::take_in;
 use crate::copy::partition::rules::Delivery;
-use crate::copy::partition::source_history::MissingEpoch;
 use crate::copy::position::{Truncation, TruncationKind};
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Poison, Prepared};
@@ -22,65 +19,33 @@ impl PartitionReplicator {
         let window = self.phase.window()?;
         let is_padding =
             self.writer.same_offsets().is_some_and(|same| same.is_writing_padding(self.position()));
-        let offset = self.history.missing_epoch.map_or(window.fetch_offset, MissingEpoch::probed_offset);
+        let offset = self.probed_offset().unwrap_or(window.fetch_offset);
         let is_draining = window.is_draining && !window.is_idle();
-        (self.history.allows_fetch(window) && !is_padding && !is_draining).then_some(offset)
+        (self.continuity.allows_fetch(window) && !is_padding && !is_draining).then_some(offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.
     pub fn fetched_epoch(&self) -> i32 {
-        if self.is_probing_epoch() {
+        if self.probed_offset().is_some() {
             return -1;
         }
         self.phase.window().map_or(self.position().leader_epoch, |window| window.fetched_epoch)
     }
 
-    /// The epoch that the leader of `leader_epoch` is to compare with its log. A position that a move or a reset has chosen has no epoch until
-    /// a batch is fetched. A new leader is then asked where its predecessor's epoch ends, because it may have reused earlier offsets.
-    pub fn compared_epoch(&self, leader_epoch: i32) -> i32 {
-        let accepted_in =
-            self.phase.window().and_then(|window| self.position().accepting_epoch(window.fetch_offset));
-        let accepted_in = accepted_in.unwrap_or(-1);
-        match self.fetched_epoch() {
-            -1 if accepted_in < leader_epoch && !self.is_probing_epoch() => accepted_in,
-            fetched => fetched,
-        }
-    }
-
-    /// The leader of this epoch has accepted the fetch offset. With -1, no leader is known to have.
-    pub fn set_accepting_epoch(&mut self, leader_epoch: i32) {
-        if let Some(window) = self.phase.window().filter(|window| window.fetched_epoch < 0) {
-            let is_useful = leader_epoch >= 0 && window.fetch_offset > 0;
-            self.copied.set_accepted_fetch(is_useful.then_some((window.fetch_offset, leader_epoch)));
-        }
-    }
-
     /// Takes in the batches of a fetch of this generation, in order; `fetch_offset` is where the next one begins.
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         self.event(|this| {
-            if this.is_probing_epoch() {
-                return prepared.first().into_iter().for_each(|first| this.on_probed(first));
+            let Some((mut counter, continuity)) = this.counter() else { return };
+            let has_replaced = take_in(&mut counter, continuity, prepared, fetch_offset);
+            let (offset, leader_epoch) =
+                (counter.window.queue_end(&counter.copied.position), counter.copied.position.leader_epoch);
+            if this.unless_interrupted(has_replaced) == Some(true) {
+                this.on_truncation(Truncation { offset, leader_epoch, kind: TruncationKind::Replaced });
             }
-            let Some((mut counter, history)) = this.counter() else { return };
-            match take_in(&mut counter, history, prepared, fetch_offset) {
-                Ok(()) => this.rewind_to_admitted(),
-                Err(interruption) => this.interrupt(interruption),
+            if let Some((window, truncation)) = this.phase.window_mut().zip(this.continuity.truncation) {
+                window.fetch_offset = window.fetch_offset.min(truncation.offset);
             }
         });
-    }
-
-    /// Takes the fetch offset back to the first item that was not admitted.
-    fn rewind_to_admitted(&mut self) {
-        let Some((counter, _)) = self.counter() else { return };
-        if counter.window.epoch_check.is_comparing() {
-            return counter.window.fetch_from(&counter.copied.position);
-        }
-        if counter.has_searched_in_vain() {
-            self.follow_finding(Finding::Replaced);
-        }
-        if let Some((window, truncation)) = self.phase.window_mut().zip(self.history.truncation) {
-            window.fetch_offset = window.fetch_offset.min(truncation.offset);
-        }
     }
 
     /// A batch can't be copied. Returns whether the partition has stopped before it, which it does once the earlier records are copied.
@@ -137,6 +102,8 @@ impl PartitionReplicator {
 
     fn jump_to(&mut self, source_offset: i64) {
         self.copied.jump_to(source_offset);
+        // A source that was asked on this connection may not answer again until it has new records.
+        self.continuity.proof = Proof::Postponed;
         if let Some(window) = self.phase.window_mut() {
             window.fetch_from(&self.copied.position);
         }
@@ -150,9 +117,25 @@ impl PartitionReplicator {
             uncounted.and_then(|uncounted| uncounted.possibly_late(self.position(), self.writer.remote()));
         // It is unknown how far the uncounted records reach at the source, so they may all come again.
         self.copied.add_repeated(self.uncounted_records());
+        let follows_others = self.copied.has_only_earlier_records(self.position().target_offset);
+        let is_diverged = matches!(self.state, PartitionState::Diverged { .. });
+        let passes_copies = (follows_others || is_diverged) && !self.keeps_offsets();
         self.move_to(source_offset);
+        if passes_copies {
+            // Another tool may have copied the offsets in between. The map would send a group there behind all of those copies.
+            self.copied.restart_map();
+            self.copied.awaits_other_copy = true;
+        }
         self.copied.forget_late_below(i64::MAX);
         self.copied.report_late(passed);
+        self.redirect();
+    }
+
+    /// Other records come next than before. Returns whether a late request may hold others, which the next recovery then rules out.
+    pub(crate) fn redirect(&mut self) -> bool {
+        let is_pending = self.writer.appending_mut().is_some_and(|appending| appending.late.is_pending());
+        self.copied.position.is_redirected |= is_pending;
+        is_pending
     }
 
     /// Records that the target holds beyond the position and that are not counted off yet.
@@ -164,54 +147,20 @@ impl PartitionReplicator {
     pub fn needs_loss_rules(&self) -> bool {
         self.must_store()
             || self.due_truncation().is_some()
-            || self.phase.window().is_some_and(|window| window.epoch_check.is_due())
+            || self.phase.window().is_some_and(|window| window.read_back.is_due())
     }
 
     /// Takes note of a truncation, which is dealt with once everything before it and everything in memory has been written.
     pub(crate) fn on_truncation(&mut self, truncation: Truncation) {
-        if self.history.note(truncation) {
+        if self.continuity.truncation.is_none_or(|known| truncation.offset <= known.offset) {
+            (self.continuity.truncation, self.continuity.proof) = (Some(truncation), Proof::Doubted);
             self.rules.cuts.insert(truncation.offset);
-        }
-    }
-
-    /// The source lacks the leader epoch that was fetched last, and an earlier one reaches the fetch offset. That is the `suspected`
-    /// truncation, unless the log cleaner has removed the epoch. `log_start` is the source's first offset.
-    pub(crate) fn on_missing_epoch(&mut self, suspected: Truncation, log_start: i64) {
-        let missing = MissingEpoch { suspected };
-        let may_be_cleaned = self.rules.write.source_is_compacted && missing.probed_offset() >= log_start;
-        if may_be_cleaned && self.history.truncation.is_none() {
-            self.history.missing_epoch = Some(missing);
-        } else {
-            self.on_truncation(suspected);
-        }
-    }
-
-    /// Whether the next fetch only finds out why the source lacks a leader epoch.
-    pub(crate) fn is_probing_epoch(&self) -> bool {
-        self.history.missing_epoch.is_some()
-    }
-
-    fn on_probed(&mut self, first: &Prepared) {
-        let Some(missing) = self.history.missing_epoch.take() else { return };
-        let Truncation { offset, leader_epoch, .. } = missing.suspected;
-        if missing.is_proven_by(first) {
-            self.on_truncation(missing.suspected);
-        } else if let Some(window) = self.phase.window_mut().filter(|window| window.fetch_offset == offset) {
-            // The source accepts its own epoch for this offset, and can still report a truncation against it.
-            window.fetched_epoch = leader_epoch;
-        }
-    }
-
-    /// The source no longer has the probed offset, so the truncation cannot be ruled out.
-    pub(crate) fn on_probe_rejected(&mut self) {
-        if let Some(missing) = self.history.missing_epoch.take() {
-            self.on_truncation(missing.suspected);
         }
     }
 
     /// The truncation, once the partition has drained.
     pub(crate) fn due_truncation(&self) -> Option<Truncation> {
-        self.history.due_truncation(self.phase.window()?)
+        self.continuity.due_truncation(self.phase.window()?)
     }
 
     /// Whether the partition may continue with the source's new records. Otherwise it first rules out requests with lost ones.
@@ -230,9 +179,8 @@ impl PartitionReplicator {
 
     /// Continues from the position as if there had been no truncation. The partition must be idle.
     pub(crate) fn forget_truncation(&mut self) {
-        self.history.forget_truncation();
+        self.continuity.truncation = None;
         self.copied.note_source_truncation(None);
-        self.copied.set_accepted_fetch(None);
         if let Some(window) = self.phase.window_mut() {
             window.fetch_from(&self.copied.position);
         }
@@ -244,56 +192,16 @@ impl PartitionReplicator {
             // The count may have been wrong for another reason, and then these are records that the source still has.
             self.copied.add_repeated(self.uncounted_records());
         }
-        self.history.forget_truncation();
+        self.continuity.truncation = None;
         self.copied.note_source_truncation(None);
         self.move_to(truncation.offset.min(self.position().source_offset));
+        if truncation.kind == TruncationKind::ReplacedEarlier {
+            // The map would pair the new records below the position with copies of the lost ones. The audit compares what precedes a map.
+            self.copied.restart_map();
+        }
         // With the epoch the source can report a second truncation before any new record has been fetched.
         self.copied.position.leader_epoch = truncation.leader_epoch;
         self.set_emptied_target(self.position().emptied.map(|emptied| emptied.truncated(truncation.offset)));
         self.resume(now_ms);
-    }
-
-    /// The target offset of a record that must be read now. The answer goes to `on_target_record`.
-    pub(crate) fn poll_comparison(&mut self) -> Option<i64> {
-        match self.phase.window_mut()?.epoch_check.poll()? {
-            ControlFlow::Continue(offset) => return Some(offset),
-            ControlFlow::Break(finding) => self.event(|this| this.follow_finding(finding)),
-        }
-        None
-    }
-
-    /// The answer to `poll_comparison` in a generation. Returns true if the count is trusted because the target no longer has the record.
-    pub fn on_target_record(&mut self, generation: u64, found: &AtTarget) -> bool {
-        let (is_current, keeps_offsets) = (generation == self.generation, self.keeps_offsets());
-        let Some((counter, _)) = self.counter().filter(|_| is_current) else { return false };
-        let counts_offsets = counter.written_end().is_some();
-        let finding = counter.window.epoch_check.on_target_record(
-            found,
-            counts_offsets,
-            keeps_offsets,
-            &counter.copied.position,
-        );
-        self.event(|this| finding.into_iter().for_each(|finding| this.follow_finding(finding)));
-        matches!(finding, Some(Finding::Trusted(_)))
-    }
-
-    /// The record that `poll_comparison` asked for could not be read: the partition starts over from the target's end.
-    pub fn on_target_record_failed(&mut self, generation: u64, state: PartitionState, now_ms: u64) {
-        let is_comparing = self.phase.window().is_some_and(|window| window.epoch_check.is_comparing());
-        if is_comparing && generation == self.generation {
-            self.on_target_end_failed(now_ms, state);
-        }
-    }
-
-    fn follow_finding(&mut self, finding: Finding) {
-        let Some((mut counter, _)) = self.counter() else { return };
-        counter.window.epoch_check = EpochCheck::default();
-        match finding {
-            Finding::Same(start) | Finding::Trusted(start) => counter.enter_epoch(start),
-            Finding::Replaced => {
-                let (offset, leader_epoch) = (self.position().source_offset, self.position().leader_epoch);
-                self.on_truncation(Truncation { offset, leader_epoch, kind: TruncationKind::Replaced });
-            }
-        }
     }
 }

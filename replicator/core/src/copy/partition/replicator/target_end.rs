@@ -7,6 +7,7 @@ use crate::copy::partition::end_verdict::EndVerdict;
 use crate::copy::partition::late_requests::LateRequests;
 use crate::copy::partition::outcome::Interruption;
 use crate::copy::partition::phase::{Phase, Recovery};
+use crate::copy::partition::read_back::{ReadBack, Subject};
 use crate::copy::partition::rules::Delivery;
 use crate::copy::partition::uncounted::Uncounted;
 use crate::copy::partition::window::Window;
@@ -16,6 +17,8 @@ use crate::copy::state::{PartitionState, Side};
 /// Markers that are written again after this time have a higher [`marker_epoch`](crate::copy::marker_epoch), so the target refuses the
 /// earlier ones if they still arrive. These would otherwise follow the last record.
 const MARKER_PAUSE_MS: u64 = 1_000;
+/// With equal offsets, the search for the last copy that a target has kept passes so many markers.
+const MOST_TRAILING_MARKERS: i64 = 1_000;
 
 /// What the caller of [`PartitionReplicator::on_end_found`] must do. If the partition has stopped, it also calls
 /// [`LossRules::on_target_end`](crate::copy::LossRules::on_target_end).
@@ -33,7 +36,8 @@ impl PartitionReplicator {
     /// [`Self::on_end_found`] or [`Self::on_end_not_found`].
     pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
         // After a loss, the search must show who wrote the last record that the target has kept.
-        let last_kept = self.copied.doubted_offset().or(self.copied.kept_end().map(|end| (end - 1).max(0)));
+        let look_back = if self.keeps_offsets() { MOST_TRAILING_MARKERS } else { 1 };
+        let last_kept = self.copied.kept_end().map(|end| (end - look_back).max(0));
         if !self.poll_target_end(now_ms) {
             return None;
         }
@@ -49,7 +53,6 @@ impl PartitionReplicator {
             needs_sequences,
             needs_extent: counts_sequences || self.keeps_offsets() || last_kept.is_some(),
             needs_batches: self.searches_batches() || last_kept.is_some(),
-            follows_unseen_copy: counts_sequences && self.copied.ends_with_unseen_copy(),
         })
     }
 
@@ -59,9 +62,6 @@ impl PartitionReplicator {
             return None;
         }
         let has_new_serial = self.follow_retirement(question, end);
-        if self.looks_again(end, now_ms) {
-            return Some(EndEffect { must_store_position: has_new_serial, repeated: 0 });
-        }
         let (adopted, repeated_before) = (self.adopts_sequences(), self.repeated());
         self.on_target_end(end, now_ms);
         if let PartitionState::Truncated { side: Side::Target, .. } = self.state {
@@ -72,8 +72,8 @@ impl PartitionReplicator {
             }
         }
         self.attempts.is_new_at_target = false;
-        let must_store_position =
-            self.event(Self::follow_filter) || adopted && !self.adopts_sequences() || has_new_serial;
+        let has_given_up = self.event(Self::follow_filter) | self.event(Self::follow_redirection);
+        let must_store_position = has_given_up || adopted && !self.adopts_sequences() || has_new_serial;
         Some(EndEffect { must_store_position, repeated: self.repeated() - repeated_before })
     }
 
@@ -87,19 +87,6 @@ impl PartitionReplicator {
         }
         let serial = self.copied.free_serial(end).filter(|_| is_retired);
         serial.map(|serial| self.copied.position.producer_serial = serial).is_some()
-    }
-
-    /// Asks for the end again at once, if a recovery must first find out whether the target still has the newest copy.
-    fn looks_again(&mut self, end: &TargetEnd, now_ms: u64) -> bool {
-        self.event(|this| {
-            let is_recovering = matches!(this.phase, Phase::Recovering(_)) && !this.copied.adopts_sequences;
-            let looks_again =
-                is_recovering && this.copied.checks_newest_copy(end, this.rules.write.source_is_compacted);
-            if looks_again {
-                this.phase.change(|in_flight| Phase::Recovering(Recovery::at(now_ms, in_flight)));
-            }
-            looks_again
-        })
     }
 
     /// The connection of a search was lost. Call [`Self::on_end_not_found`] too.
@@ -155,11 +142,12 @@ impl PartitionReplicator {
         match verdict {
             EndVerdict::Count(written) => {
                 self.attempts.searches_batches = false;
+                let target_offset = self.position().target_offset;
                 let uncounted = self.writer.on_counted(written, tail, &mut self.copied, &self.rules);
-                self.run(uncounted);
+                self.run(uncounted, target_offset, tail);
             }
             EndVerdict::Adopted => {
-                self.run(Uncounted::default());
+                self.run(Uncounted::default(), tail.log_end, tail);
                 if self.padding().is_none() {
                     self.pad_if_behind();
                 }
@@ -177,10 +165,48 @@ impl PartitionReplicator {
         }
     }
 
-    fn run(&mut self, uncounted: Uncounted) {
-        let position = &self.copied.position;
-        self.phase.change(|in_flight| Phase::Running(Box::new(Window::open(position, uncounted, in_flight))));
+    /// `target_offset` is the position's before it has taken the end in.
+    fn run(&mut self, uncounted: Uncounted, target_offset: i64, tail: &TargetEnd) {
+        if std::mem::take(&mut self.copied.awaits_other_copy) && uncounted.total() == 0 {
+            self.copied.restart_map();
+            self.copied.mark_changed();
+        }
+        let (is_appending, position) = (!self.keeps_offsets(), &mut self.copied.position);
+        let log = tail.extent.map_or(0, |extent| extent.log_start)..tail.log_end;
+        let mut read_back = ReadBack::beyond(target_offset, log.clone());
+        read_back.passed_from =
+            Some(target_offset).filter(|from| is_appending && *from < position.target_offset);
+        read_back.doubts_layout =
+            self.rules.write.source_is_compacted && uncounted.layout_end(position).is_some();
+        // A leader that has the sequences of all origins has their last batches too.
+        let is_remembered = |(origin, _)| tail.sequences.iter().any(|(known, _)| known == origin);
+        let has_copies = !tail.sequences.is_empty() && position.sequences.iter().all(is_remembered);
+        position.target_fingerprint.take_if(|known| known.offset >= log.end);
+        read_back.last_record = match position.target_fingerprint {
+            Some(known) => Some(known.offset).filter(|_| !has_copies),
+            None => Some(target_offset - 1),
+        }
+        .filter(|offset| log.contains(offset));
+        if self.rules.settings.delivery == Delivery::AtLeastOnce {
+            // Nothing tells its copies from other records, and it may not be allowed to read them.
+            read_back = ReadBack::default();
+        } else if self.continuity.doubts_target && uncounted.total() > 0 && !read_back.unexplained.is_empty()
+        {
+            read_back.ask(Subject::Counted);
+        }
+        let window = |in_flight| Box::new(Window::open(position, uncounted, read_back, in_flight));
+        self.phase.change(|in_flight| Phase::Running(window(in_flight)));
         self.state = PartitionState::Running;
+    }
+
+    /// Rules out late requests from before a reset or a skip, and returns true once that is done. What they have written is
+    /// not what comes next, so it is reported as repeated.
+    fn follow_redirection(&mut self) -> bool {
+        let is_redirected = self.position().is_redirected;
+        let Some((mut counter, _)) = self.counter().filter(|_| is_redirected) else { return false };
+        let prepared = counter.prepare_jump().map(|()| counter.give_up());
+        self.copied.position.is_redirected = prepared.is_err();
+        self.unless_interrupted(prepared).is_some()
     }
 
     /// Takes a changed filter into the position once the target's end is known, and returns whether it did. Records beyond the position
@@ -189,8 +215,8 @@ impl PartitionReplicator {
     fn follow_filter(&mut self) -> bool {
         let filter_hash = self.rules.filter_hash;
         let is_changed = self.position().filter_hash != filter_hash;
-        let Some((mut counter, history)) = self.counter().filter(|_| is_changed) else { return false };
-        if history.allows_fetch(counter.window) {
+        let Some((mut counter, continuity)) = self.counter().filter(|_| is_changed) else { return false };
+        if continuity.is_settled(counter.window) {
             counter.give_up();
         }
         self.copied.position.filter_hash = filter_hash;
@@ -210,6 +236,11 @@ impl PartitionReplicator {
             this.back_off(now_ms);
             this.state = state;
         });
+    }
+
+    /// Whether the records that the target has lost can simply be copied again.
+    pub fn has_only_lost_end(&self, tail: &TargetEnd) -> bool {
+        self.copied.has_only_lost_end(tail, &self.rules)
     }
 
     /// Takes the target's end for what was written, after it lost records: the next batch follows it. Returns the

@@ -120,7 +120,7 @@ impl SameOffsets {
         copied.position.target_offset = copied.position.target_offset.max(end);
         // An offset without a record is translated to itself, unless late records have taken it.
         let first = copied.map.end().source.max(copied.map.end().target);
-        if first < end && copied.may_have_unmapped_from(first) {
+        if copied.may_have_unmapped_from(first) {
             // No record is early, so a group that continues here skips none.
             copied.map = OffsetMap::new(end, end);
         } else if first < end && copied.map.push(first, first, end - first).is_err() {

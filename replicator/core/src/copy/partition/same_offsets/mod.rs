@@ -2,9 +2,9 @@
 //!
 //! A target gives a record the next free offset, so every source offset without a record has to be taken by something else:
 //!
-//! - the offsets below the first record by *fillers*, which DeleteRecords then removes (`padding`);
+//! - the offsets below the first record by *fillers*, which DeleteRecords or the log cleaner then removes (`padding`);
 //! - transaction markers and aborted records by abort *markers* that belong to no transaction (`rounds`);
-//! - the holes that compaction left by *copies* of the next record, which the target's log cleaner removes (`holes`).
+//! - the holes that compaction left by fillers that the target's log cleaner removes (`holes`).
 //!
 //! A batch is sent only when the target's replicas are known to have every offset below it, so no record is ever early. Markers have
 //! no sequence, and foreign writers are not stopped by ours. Either can take a record's offset. The records that follow are then
@@ -16,7 +16,7 @@ mod doubt;
 mod fillers;
 // Source offsets without a record, as they are queued and passed.
 mod gaps;
-// Copies of the next record.
+// Fillers that the log cleaner removes.
 mod holes;
 // Filling the remote partition up to the position.
 mod padding;
@@ -27,7 +27,7 @@ mod rounds;
 
 use std::sync::Arc;
 
-use strait_wire::batch::Compression;
+use strait_wire::batch::{BatchError, ClosedBatch, Compression};
 
 use super::in_flight::InFlight;
 use super::outcome::Interruption;
@@ -37,6 +37,7 @@ use crate::copy::position::Position;
 pub(super) use doubt::Doubt;
 pub use fillers::filler_batch;
 pub(crate) use fillers::is_filler_batch;
+pub use holes::{LARGE_HOLE, LARGE_LEADING_HOLE, filled_batch, is_hole_filler};
 use padding::Padding;
 pub(super) use rounds::RoundVerdict;
 use rounds::Rounds;
@@ -44,6 +45,21 @@ pub use rounds::{Round, RoundOutcome, RoundRoom, marker_epoch};
 
 /// A broker holds an object for each record of a compressed batch, and validates the batch under the log's lock.
 const MOST_BATCH_RECORDS: i64 = 100_000;
+
+/// The batch that `build` makes for `count` offsets, or for fewer if that is too large. It has at least one.
+fn fitting(
+    mut count: i64,
+    most_bytes: usize,
+    build: impl Fn(i64) -> Result<ClosedBatch, BatchError>,
+) -> Result<ClosedBatch, BatchError> {
+    loop {
+        let batch = build(count.max(1))?;
+        if batch.size() <= most_bytes || count <= 1 {
+            return Ok(batch);
+        }
+        count /= 2;
+    }
+}
 
 /// What a target has shown that it can do. Each error says why it cannot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,8 +88,27 @@ pub struct SameOffsetRules {
     pub may_delete: bool,
     /// A retention gap is padded with fillers even if that deletes older records of the remote partition.
     pub deletes_older_records: bool,
-    /// The codec of fillers. Copies have the codec of their record.
-    pub codec: Compression,
+    /// The codec that all fillers must have, because the remote topic or the flow allows no other.
+    pub required_codec: Option<Compression>,
+}
+
+impl SameOffsetRules {
+    /// Whether a padding of so many offsets consists of fillers. Markers take a hundred times the space, but no consumer sees them.
+    pub fn pads_with_fillers(&self, has_no_records: bool, offsets: i64) -> bool {
+        match self.may_delete {
+            true => has_no_records || self.deletes_older_records,
+            false => has_no_records && offsets > LARGE_HOLE,
+        }
+    }
+
+    /// A batch of at most `count` fillers for a padding that lacks `missing` offsets.
+    pub fn padding_batch(&self, count: i64, missing: i64, timestamp: i64) -> Result<ClosedBatch, BatchError> {
+        let codec = self.required_codec.unwrap_or(Compression::Zstd);
+        match self.may_delete {
+            true => filler_batch(count, timestamp, codec),
+            false => filled_batch(&[], 0..count.min(missing - 1).max(1), timestamp, codec.into()),
+        }
+    }
 }
 
 /// The writer of a partition that keeps its offsets. Its state is about the target, so it outlives resets.

@@ -2,12 +2,11 @@
 //!
 //! Fillers are written under the flow's sequence, so none is written twice. They are not counted: while the position says `is_padding`,
 //! a restart takes over whatever sequence the target has. The position is therefore stored before and after padding.
+//! A topic that is only compacted refuses DeleteRecords, so it gets the fillers of a hole.
 
-use strait_wire::batch::{BatchError, ClosedBatch, Compression};
 use strait_wire::error_code::ErrorCode;
 
 use super::doubt::{LATE_REQUEST_MS, STAND_STILL_MS};
-use super::fillers::filler_batch;
 use super::{MOST_BATCH_RECORDS, SameOffsets};
 use crate::copy::identity::Origin;
 use crate::copy::partition::copied::Copied;
@@ -28,9 +27,9 @@ pub(super) struct Padding {
     /// DeleteRecords has succeeded for this offset.
     deleted_below: Option<i64>,
     /// The timestamp of the first record behind the padding. A later one would hide that record's segment from lookups by time.
-    timestamp: Option<i64>,
+    pub(super) timestamp: Option<i64>,
     /// The most fillers in a batch. It shrinks if the target refuses their size, which it measures in its own codec.
-    most_fillers: i64,
+    pub(super) most_fillers: i64,
 }
 
 impl Default for Padding {
@@ -51,24 +50,6 @@ impl Padding {
     pub(super) fn on_fillers_refused(&mut self, code: ErrorCode) {
         if [ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::RECORD_LIST_TOO_LARGE].contains(&code) {
             self.most_fillers = (self.most_fillers / 4).max(1);
-        }
-    }
-
-    /// A batch of at least one and at most `wanted` fillers.
-    pub(super) fn fillers(
-        &self,
-        wanted: i64,
-        most_bytes: usize,
-        codec: Compression,
-        unix_ms: i64,
-    ) -> Result<ClosedBatch, BatchError> {
-        let mut count = wanted.min(self.most_fillers).max(1);
-        loop {
-            let batch = filler_batch(count, self.timestamp.unwrap_or(unix_ms), codec)?;
-            if batch.size() <= most_bytes || count == 1 {
-                return Ok(batch);
-            }
-            count /= 2;
         }
     }
 }
@@ -133,7 +114,7 @@ impl SameOffsets {
         if !self.pads_with_fillers(&copied.position) {
             self.require_markers()?;
             self.doubt.require_quiet(STAND_STILL_MS)?;
-        } else if let Err(reason) = &self.rules.abilities.fillers {
+        } else if let (true, Err(reason)) = (self.rules.may_delete, &self.rules.abilities.fillers) {
             let offset = copied.position.source_offset;
             return Err(Interruption::poisoned(format!(
                 "`offsets = \"same\"` needs fillers and DeleteRecords to begin at offset {offset}, but {reason}"
@@ -151,14 +132,15 @@ impl SameOffsets {
 
     pub(super) fn pads_with_fillers(&self, position: &Position) -> bool {
         let has_no_records = self.remote.start >= position.target_offset;
-        self.rules.may_delete && (has_no_records || self.rules.deletes_older_records)
+        self.rules.pads_with_fillers(has_no_records, position.source_offset - position.target_offset)
     }
 
     /// The offset below which fillers are to be deleted now. The first call deletes none, but shows that it is allowed.
     pub(super) fn due_deletion(&self, position: &Position) -> Option<i64> {
         let (end, goal) = self.padding(position)?;
         let is_due = |below: i64| end - below >= DELETE_EVERY || end == goal && below < goal;
-        (self.padding.deleted_below.is_none_or(is_due) && self.pads_with_fillers(position)).then_some(end)
+        let deletes = self.rules.may_delete && self.pads_with_fillers(position);
+        (deletes && self.padding.deleted_below.is_none_or(is_due)).then_some(end)
     }
 
     pub(super) fn finish_padding_if_done(&mut self, window: &Window, copied: &mut Copied) {
@@ -173,7 +155,10 @@ impl SameOffsets {
             position.sequence_shift = Sequence::from_offset(goal - i64::from(sequence.value()));
             copied.restart_map();
         }
-        copied.change_alignment(|alignment| alignment.is_padding = false);
+        let last_filler = (has_no_records && !self.rules.may_delete).then_some(goal - 1);
+        copied.change_alignment(|alignment| {
+            (alignment.is_padding, alignment.last_copy) = (false, alignment.last_copy.max(last_filler));
+        });
         (copied.adopts_sequences, self.must_store) = (false, true);
     }
 }

@@ -6,8 +6,9 @@
 
 use strait_wire::error_code::{ErrorClass, ErrorCode};
 
-use super::SameOffsets;
 use super::doubt::Doubt;
+use super::holes::send_fillers;
+use super::{SameOffsets, fitting};
 use crate::copy::identity::Identities;
 use crate::copy::partition::copied::Copied;
 use crate::copy::partition::in_flight::{InFlight, Sent};
@@ -199,13 +200,13 @@ impl SameOffsets {
             return Ok(Round { batch: None, markers: room.markers(missing), delete_below: None });
         }
         let most_bytes = room.request.bytes.min(rules.write.coalesce.max_batch_bytes);
-        let batch = self
-            .padding
-            .fillers(missing.min(room.offsets), most_bytes, self.rules.codec, room.unix_ms)
+        let count = missing.min(room.offsets).min(self.padding.most_fillers);
+        let timestamp = self.padding.timestamp.unwrap_or(room.unix_ms);
+        let batch = fitting(count, most_bytes, |count| self.rules.padding_batch(count, missing, timestamp))
             .map_err(|error| Interruption::poisoned(format!("fillers can't be encoded: {error}")))?;
         let sent = Sent::of(&Prepared::closed(batch.clone(), position.source_offset), &batch);
-        let stamp = window.sequences.stamp(&sent, position, identities);
-        Ok(Round { batch: Some(window.send(&batch, sent, stamp)), markers: 0, delete_below: None })
+        let batch = Some(send_fillers(window, &batch, sent, position, identities));
+        Ok(Round { batch, markers: 0, delete_below: None })
     }
 
     /// Ends the round in flight, if there is one. Its entry leaves `in_flight`, unless the verdict gives its batch an outcome.

@@ -4,7 +4,9 @@ use bytes::Bytes;
 
 use super::*;
 use crate::copy::EndSearch;
-use crate::copy::testing::restarted;
+use crate::copy::testing::{read_back, restarted};
+
+const TRANSACTIONAL: i64 = 9;
 
 /// Has copied the source offsets 0 to 19 to the same target offsets.
 fn with_twenty_records() -> PartitionReplicator {
@@ -105,6 +107,9 @@ fn search_remembering(
         }
         last = search.finish();
         replicator.on_end_found(question, &last, 0);
+        replicator.take_turn();
+        let batches = (0..).zip(log.bytes()).map(|(offset, kind)| ClosedBatch::new(batch_at(offset, kind)));
+        read_back(replicator, &Vec::from_iter(batches.flatten()));
     }
     last
 }
@@ -135,9 +140,7 @@ fn another_writers_record_is_not_taken_for_a_kept_copy() {
 #[test]
 fn lost_values_of_a_compacted_topic_are_not_copied_behind_those_of_another_writer() {
     // How many copies the target has kept, what was written after the loss, and the source offset from which Strait copies again.
-    for (kept, later, from) in
-        [(15, "", Some(15)), (15, "x", None), (0, "", Some(0)), (0, "xx", None), (0, "tA", Some(0))]
-    {
+    for (kept, later, from) in [(15, "", Some(15)), (15, "x", None), (0, "", Some(0)), (0, "xx", None)] {
         let mut replicator = with_twenty_records();
         replicator.set_rules(WriteRules { source_is_compacted: true, ..RULES });
         replicator.reset(0);
@@ -145,6 +148,16 @@ fn lost_values_of_a_compacted_topic_are_not_copied_behind_those_of_another_write
         replicator.resume(0);
         let tail = search(&mut replicator, &("c".repeat(kept) + later));
         assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{later} behind {kept} copies");
+    }
+}
+
+#[test]
+fn only_a_lost_end_that_nobody_has_written_over_needs_no_decision() {
+    for (kept, later, is_clear) in [(15, "", true), (15, "x", false), (0, "", false), (13, "tA", false)] {
+        let mut replicator = with_twenty_records();
+        replicator.reset(0);
+        let tail = search(&mut replicator, &("c".repeat(kept) + later));
+        assert_eq!(replicator.has_only_lost_end(&tail), is_clear, "{later} behind {kept} copies");
     }
 }
 
@@ -184,25 +197,35 @@ fn neither_a_marker_nor_an_earlier_transaction_counts_as_a_kept_copy() {
 
 #[test]
 fn the_newest_copy_is_read_back_if_the_leader_has_forgotten_its_producer() {
-    let lost = PartitionState::Truncated { side: Side::Target, first_offset: 19, last_offset: 19 };
+    let (running, lost) = (
+        PartitionState::Running,
+        PartitionState::Truncated { side: Side::Target, first_offset: 19, last_offset: 19 },
+    );
     // The end of the log from the offset of the newest copy on, and the partition's state.
     for (end, state) in
-        [("c", &PartitionState::Running), ("cx", &PartitionState::Running), ("A", &lost), ("xx", &lost)]
+        [("c", &running), ("cx", &running), ("A", &lost), ("R", &lost), ("xx", &lost), ("tC", &lost)]
     {
-        let mut replicator = with_twenty_records();
-        replicator.reset(0);
-        search(&mut replicator, &("c".repeat(19) + end));
-        assert_eq!(replicator.state(), state, "{end}");
+        for is_restarted in [false, true] {
+            let mut replicator = with_twenty_records();
+            replicator.reset(0);
+            if is_restarted {
+                replicator = restarted(&mut replicator);
+            }
+            search(&mut replicator, &("c".repeat(19) + end));
+            assert_eq!(replicator.state(), state, "{end}");
+        }
     }
 }
 
 #[test]
-fn a_marker_in_the_place_of_the_newest_copy_is_found_after_a_restart() {
-    let lost = PartitionState::Truncated { side: Side::Target, first_offset: 19, last_offset: 19 };
-    for (end, state) in [("c", &PartitionState::Running), ("A", &lost)] {
+fn nothing_is_written_before_the_newest_copy_was_seen() {
+    for (end, is_read) in [(ours(20), false), (TargetEnd { log_end: 20, ..nothing() }, true)] {
         let mut replicator = restarted(&mut with_twenty_records());
-        search_remembering(&mut replicator, &("c".repeat(19) + end), Some((1 << 40, 0)));
-        assert_eq!(replicator.state(), state, "{end}");
+        read_end(&mut replicator, &end);
+        assert_eq!(replicator.poll_target_read(), None, "a partition without new records waits for its turn");
+        replicator.on_fetched(vec![batch(20, 10)], 30);
+        let read = replicator.poll_target_read().map(|read| read.offset);
+        assert_eq!((read, send(&mut replicator).is_none()), (is_read.then_some(19), is_read));
     }
 }
 

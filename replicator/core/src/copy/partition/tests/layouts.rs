@@ -91,6 +91,30 @@ fn records_that_retention_deleted_after_a_crash_are_counted_in_the_layout() {
 }
 
 #[test]
+fn copies_that_the_target_has_removed_before_those_of_another_origin_are_not_repeated() {
+    let of_north = || Prepared { origin: Origin(1), ..batch(10, 5) };
+    let mut earlier = with_gaps_in_flight();
+    fetch(&mut earlier, vec![of_north()]);
+    store(&mut earlier);
+    let mut replicator = PartitionReplicator::new(SETTINGS, earlier.position_to_store().0, false);
+    replicator.set_rules(COMPACTED);
+    let sequences = [(Origin(1), Sequence::from_offset(5))].into_iter().collect();
+    let written =
+        WrittenBatch { origin: Origin(1), base_sequence: Sequence::FIRST, base_offset: 5, records: 5 };
+    answer(
+        &mut replicator,
+        TargetEnd { sequences, log_end: 10, batches: Some(vec![written]), ..nothing() },
+        true,
+        0,
+    );
+    fetch(&mut replicator, vec![compacted(&[8, 9]), of_north()]);
+    assert_eq!(
+        (replicator.position().source_offset, replicator.is_idle(), replicator.repeated()),
+        (15, true, 0)
+    );
+}
+
+#[test]
 fn copies_that_the_target_has_deleted_and_forgotten_are_reported_as_repeated() {
     let mut replicator = restarted(&mut with_gaps_in_flight());
     let extent = Some(LogExtent { log_start: 5, leader_end: 5, own_markers: None });

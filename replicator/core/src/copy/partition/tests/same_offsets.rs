@@ -1,10 +1,8 @@
 //! What a partition makes of records beyond its position that it cannot simply count off.
 
-use strait_wire::batch::Record;
-
 use super::*;
-use crate::copy::testing::{batch, fetch};
-use crate::copy::{Alignment, LogExtent};
+use crate::copy::testing::{OWN, at_target, batch, fetch, read_back};
+use crate::copy::{Alignment, LogExtent, is_hole_filler};
 use crate::offset_map::{Located, OffsetMap, Translation};
 use crate::offsets::{Downstream, Upstream};
 
@@ -13,14 +11,17 @@ fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
     let mut partition = PartitionReplicator::new(SETTINGS, position, adopts_sequences);
     let coalesce = CoalesceRules { small_batch_bytes: 0, ..RULES.coalesce };
     partition.set_rules(WriteRules { source_is_compacted: is_compacted, coalesce });
-    let (abilities, codec) = (Abilities::ALL.into(), Compression::None);
-    partition.keep_offsets(SameOffsetRules {
-        abilities,
+    partition.keep_offsets(offset_rules(None));
+    partition
+}
+
+fn offset_rules(required_codec: Option<Compression>) -> SameOffsetRules {
+    SameOffsetRules {
+        abilities: Abilities::ALL.into(),
         may_delete: true,
         deletes_older_records: false,
-        codec,
-    });
-    partition
+        required_codec,
+    }
 }
 
 /// Offset and sequence 100 on both sides, in leader epoch 0.
@@ -132,71 +133,117 @@ fn a_hole_is_not_translated_to_an_offset_that_an_uncounted_record_may_have() {
     }
 }
 
-fn record(value: &'static str, is_marker: bool) -> AtTarget {
-    let record =
-        Record { offset: 0, timestamp: 0, key: None, value: Some(value.into()), headers: Vec::new() };
-    let written_as = (!is_marker).then_some((Origin::SOURCE, Sequence::from_offset(115)));
-    AtTarget::Record(TargetRecord { record, has_append_time: false, written_as })
-}
-
 #[test]
 fn a_compacted_copy_is_compared_at_the_next_record_that_both_sides_have() {
-    let compacted = |next_offset| AtTarget::Compacted { next_offset };
-    // The source's end, the offsets that are asked for with the target's answers, and whether the source has diverged.
+    // The source's end, what the target's cleaner has left, and whether the source has diverged.
     let cases = [
-        (130, vec![(100, compacted(115)), (115, record("new", false))], false),
-        (130, vec![(100, compacted(103)), (103, compacted(115)), (115, record("old", false))], true),
-        (130, vec![(100, record("marker", true))], true),
-        (130, vec![(100, compacted(120))], true),
-        (110, vec![(100, compacted(115))], true),
+        (130, vec![at_target(110, OWN, "new")], false),
+        (130, vec![at_target(110, OWN, "old")], true),
+        (130, vec![at_target(100, 3, "marker"), at_target(110, OWN, "new")], true),
+        (130, vec![at_target(120, 3, "later")], true),
+        (110, vec![at_target(110, OWN, "new")], true),
     ];
-    for (source_end, answers, has_diverged) in cases {
+    for (source_end, log, has_diverged) in cases {
         let mut partition = started(position(), true);
+        partition.doubt_source();
         partition.on_target_end(&target(2, 18), 0);
         partition.set_source_end(source_end);
-        let source = || (100..source_end).step_by(10).map(|base| batch(base, 1, "new")).collect();
-        for (offset, answer) in &answers {
-            fetch(&mut partition, source());
-            assert_eq!(
-                (partition.poll_comparison(), partition.position().source_offset),
-                (Some(*offset), 100)
-            );
-            assert!(!partition.on_target_record(partition.generation(), answer));
-        }
-        if partition.fetch_offset().is_some() {
-            fetch(&mut partition, source());
-        }
-        assert_eq!(partition.due_truncation().is_some(), has_diverged, "{answers:?}");
+        read_back(&mut partition, &log);
+        fetch(&mut partition, (100..source_end).step_by(10).map(|base| batch(base, 1, "new")).collect());
+        assert_eq!(partition.due_truncation().is_some(), has_diverged, "{log:?}");
         if let Some(truncation) = partition.due_truncation() {
             partition.move_back_to(truncation, 0);
         }
         let Position { source_offset, target_offset, sequences, .. } = partition.position();
         let expected = (if has_diverged { 100 } else { 120 }, 120, &Sequences::beginning_at(118));
-        assert_eq!((*source_offset, *target_offset, sequences), expected, "{answers:?}");
+        assert_eq!((*source_offset, *target_offset, sequences), expected, "{log:?}");
         assert_eq!(late(&partition), []);
     }
 }
 
+/// A partition that has fetched one batch with records of 2 KB at these offsets, of which the first is a tombstone.
+fn before_holes(offsets: &[i64], codec: Compression, required: Option<Compression>) -> PartitionReplicator {
+    let mut partition = started(position(), true);
+    partition.keep_offsets(offset_rules(required));
+    let coalesce = CoalesceRules { max_batch_bytes: 1 << 20, ..RULES.coalesce };
+    partition.set_rules(WriteRules { source_is_compacted: true, coalesce });
+    wait_for_late_requests(&mut partition);
+    let mut builder = BatchBuilder::new(codec, 7);
+    for offset in offsets {
+        let value = (*offset != offsets[0]).then(|| Bytes::from(vec![1; 2_000]));
+        builder.push(7, Some(&Bytes::from(offset.to_string())), value.as_ref(), &[]);
+    }
+    let batch = builder.finish(Stamp::NONE, offsets[0]).expect("a batch");
+    fetch(
+        &mut partition,
+        vec![Prepared::encoded(batch, offsets.to_vec(), offsets[offsets.len() - 1] + 1, 0)],
+    );
+    partition
+}
+
 #[test]
-fn copies_have_the_codec_of_their_record() {
-    for codec in [Compression::None, Compression::Lz4] {
-        let mut partition = started(position(), true);
-        let abilities = Abilities::ALL.into();
-        partition.keep_offsets(SameOffsetRules {
-            abilities,
-            may_delete: false,
-            deletes_older_records: false,
-            codec: Compression::Zstd,
-        });
-        wait_for_late_requests(&mut partition);
-        let mut builder = BatchBuilder::new(codec, 0);
-        builder.push(0, Some(&Bytes::from("key")), Some(&Bytes::from("value")), &[]);
-        fetch(
-            &mut partition,
-            vec![Prepared::closed(builder.finish(Stamp::NONE, 104).expect("a batch"), 105)],
+fn holes_get_fillers_of_which_only_the_last_has_a_delete_horizon() {
+    use Compression::{Gzip, Lz4, None as Plain, Zstd};
+    // The records' offsets and codec, the required codec, and the offsets and the codec of each batch.
+    let cases = [
+        (vec![101], Plain, None, vec![(1, Plain), (1, Plain)]),
+        (vec![104, 105], Lz4, None, vec![(3, Lz4), (1, Lz4), (2, Lz4)]),
+        (vec![100, 103, 110], Plain, None, vec![(9, Plain), (1, Plain), (1, Plain)]),
+        (vec![100, 5_100, 5_102], Plain, None, vec![(5_001, Gzip), (1, Plain), (1, Plain)]),
+        (
+            vec![100, 30_101, 30_103],
+            Plain,
+            None,
+            vec![(1, Plain), (30_000, Zstd), (1, Plain), (1, Plain), (1, Plain)],
+        ),
+        (vec![601, 602], Plain, None, vec![(500, Zstd), (1, Plain), (2, Plain)]),
+        (vec![150_101], Plain, None, vec![(100_000, Zstd), (50_000, Zstd), (1, Plain), (1, Plain)]),
+        (vec![20_101], Plain, Some(Lz4), vec![(20_000, Lz4), (1, Lz4), (1, Plain)]),
+    ];
+    for (offsets, codec, required, expected) in cases {
+        let mut partition = before_holes(&offsets, codec, required);
+        let (mut log, mut batches, mut horizons) = (Vec::new(), Vec::new(), Vec::new());
+        while let Some(sent) = send(&mut partition) {
+            let (batch, base_offset) = (closed(&sent), 100 + log.len() as i64);
+            let attributes = batch.header().attributes;
+            horizons.extend(attributes.has_delete_horizon().then_some((base_offset, sent.records)));
+            batches.push((sent.records, attributes.compression().expect("a codec")));
+            log.extend(open(&batch, DecompressionLimit(16 << 20)).expect("records"));
+            partition.on_outcome(BatchOutcome::Acked { base_offset }, 60_000);
+        }
+        let (fillers, records): (Vec<_>, Vec<_>) =
+            (100_i64..).zip(log).partition(|(_, one)| is_hole_filler(one));
+        let found = Vec::from_iter(records.into_iter().map(|(offset, record)| (offset, record.key)));
+        assert_eq!(
+            found,
+            Vec::from_iter(offsets.iter().map(|offset| (*offset, Some(offset.to_string().into()))))
         );
-        let sent = send(&mut partition).expect("four copies and their record");
-        assert_eq!((sent.records, closed(&sent).header().attributes.compression()), (5, Ok(codec)));
+        let last_filler = fillers[fillers.len() - 1].0;
+        assert_eq!((batches, horizons), (expected, vec![(last_filler, 1)]), "{offsets:?}");
+        assert_eq!(partition.last_copy(), Some(last_filler));
+    }
+}
+
+#[test]
+fn a_batch_is_not_split_at_its_last_filler_if_a_later_one_is_queued() {
+    let mut partition = before_holes(&[102, 104], Compression::None, None);
+    partition.on_fetched(vec![batch_at(107, 1, 7)], 108);
+    let mut batches = Vec::new();
+    while let Some(sent) = send(&mut partition) {
+        batches.push((sent.records, closed(&sent).header().attributes.has_delete_horizon()));
+        partition.on_outcome(BatchOutcome::Acked { base_offset: partition.position().target_offset }, 60_000);
+    }
+    assert_eq!(batches, [(5, false), (1, true), (1, true), (1, false)]);
+}
+
+#[test]
+fn a_refused_filler_counts_as_a_refused_record_only_if_its_timestamp_is_the_reason() {
+    for (code, refused) in [(ErrorCode::INVALID_TIMESTAMP, Some(101)), (ErrorCode::INVALID_RECORD, None)] {
+        let mut partition = before_holes(&[101], Compression::None, None);
+        send(&mut partition).expect("a filler");
+        partition.on_outcome(BatchOutcome::Refused { code }, 60_000);
+        assert_eq!(partition.state().name(), StateName::Refused);
+        assert_eq!(partition.refused().map(|record| record.offset), refused);
     }
 }
 
@@ -221,6 +268,26 @@ fn a_target_that_was_emptied_stops_the_partition_and_shows_the_early_records() {
     assert_eq!((partition.state().name(), late(&partition)), (StateName::Truncated, vec![(100, 109, -100)]));
     assert_eq!(partition.accept_truncated_target(&tail, 0), None);
     assert_eq!((partition.padding(), partition.repeated()), (Some((10, 100)), 10));
+}
+
+#[test]
+fn a_restored_target_that_ends_with_markers_continues_behind_its_last_copy() {
+    let mut partition = started(Position { sequence_shift: Sequence::from_offset(-40), ..position() }, false);
+    partition.on_target_end(&target(0, 0), 0);
+    for first in [100, 110] {
+        fetch(&mut partition, vec![batch(first, 0, "new")]);
+        send(&mut partition).expect("a batch");
+        partition.on_outcome(BatchOutcome::Acked { base_offset: first }, 0);
+    }
+    let extent = Some(LogExtent { log_start: 0, leader_end: 112, own_markers: Some(2) });
+    let tail = TargetEnd { log_end: 112, extent, ..target(0, 10) };
+    partition.reset(0);
+    partition.on_target_end(&tail, 0);
+    assert_eq!((partition.state().name(), partition.has_only_lost_end(&tail)), (StateName::Truncated, true));
+    assert_eq!(
+        (partition.accept_truncated_target(&tail, 0), partition.position().target_offset),
+        (Some(110), 110)
+    );
 }
 
 /// Markers have filled an earlier retention gap of 40 offsets, so the sequences no longer count source offsets.

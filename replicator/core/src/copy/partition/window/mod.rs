@@ -8,13 +8,13 @@ mod sequences;
 
 use strait_wire::batch::{ClosedBatch, Stamp};
 
-use super::comparison::EpochCheck;
 use super::copied::{Copied, placed};
 use super::in_flight::{InFlight, Sent};
 use super::outcome::{Outgoing, Progress, Wants};
+use super::read_back::ReadBack;
 use super::rules::Rules;
 use super::uncounted::Uncounted;
-use crate::copy::position::Position;
+use crate::copy::position::{Position, TargetFingerprint};
 use crate::rewrite::Prepared;
 use queue::Queue;
 pub use queue::RequestRoom;
@@ -26,7 +26,7 @@ pub(super) struct Window {
     pub(super) fetch_offset: i64,
     /// Leader epoch of the last batch before `fetch_offset`.
     pub(super) fetched_epoch: i32,
-    pub(super) epoch_check: EpochCheck,
+    pub(super) read_back: ReadBack,
     pub(super) uncounted: Uncounted,
     pub(super) queue: Queue,
     /// The queued batches from this source offset on wait until the stored position has a layout that fits them.
@@ -38,11 +38,16 @@ pub(super) struct Window {
 }
 
 impl Window {
-    pub(super) fn open(position: &Position, uncounted: Uncounted, in_flight: InFlight) -> Self {
+    pub(super) fn open(
+        position: &Position,
+        uncounted: Uncounted,
+        read_back: ReadBack,
+        in_flight: InFlight,
+    ) -> Self {
         Self {
             fetch_offset: position.source_offset,
             fetched_epoch: position.leader_epoch,
-            epoch_check: EpochCheck::default(),
+            read_back,
             uncounted,
             queue: Queue::default(),
             uncleared_from: None,
@@ -84,7 +89,7 @@ impl Window {
     /// The batch is in flight from now on.
     pub(super) fn send(&mut self, batch: &ClosedBatch, sent: Sent, stamp: Stamp) -> Outgoing {
         let outgoing = Outgoing { batch: batch.restamp(stamp), size: sent.size, records: sent.records };
-        self.in_flight.push(sent);
+        self.in_flight.push(Sent { producer_id: stamp.producer_id, ..sent });
         outgoing
     }
 
@@ -94,6 +99,11 @@ impl Window {
         self.sequences.on_acked(sent, self.in_flight.is_empty(), position);
         (position.source_offset, position.leader_epoch) = (sent.source_next, sent.leader_epoch);
         position.target_offset = base_offset + sent.records;
+        position.target_fingerprint = Some(TargetFingerprint {
+            offset: position.target_offset - 1,
+            producer_id: Some(sent.producer_id),
+        });
+        self.read_back.last_record = None;
         copied.map_runs(placed(&sent.runs, base_offset));
         copied.on_written(&sent.runs);
         copied.on_moved();

@@ -14,6 +14,7 @@ use tracing::{debug, info};
 use super::intake::Arrival;
 use super::request::{Fetch, serves_in_turn};
 use crate::flow::copy::partition::record_bytes;
+use crate::flow::copy::proofs::is_gone;
 use crate::flow::copy::{CopyTask, Event};
 
 /// How long a broker holds a fetch open when all partitions are asked for, and when some are not.
@@ -175,6 +176,7 @@ impl CopyTask {
             }
             Ok(response) => {
                 side.sessions.on_refused(session, now_ms);
+                self.doubt_source_broker(id);
                 let code = ErrorCode(response.error_code);
                 debug!(flow = %self.context.flow.id(), broker = id, %code, "fetch session starts over");
             }
@@ -251,16 +253,24 @@ impl CopyTask {
             return Ok(None);
         }
         match FetchAnswer::of(data, asked.fetch_offset, copied.session_offset()) {
-            FetchAnswer::Records { offset, is_current } => {
+            FetchAnswer::Records { is_current } => {
                 copied.on_source_ends(data, is_current, told_at_ms);
                 let preferred = data.preferred_read_replica;
                 if preferred < 0 || preferred == copied.read_broker() {
-                    return Ok(Some(offset));
+                    let offset = copied.replicator.admit_response(data, is_current);
+                    if offset.is_none() {
+                        self.touch(index);
+                    }
+                    return Ok(offset);
                 }
                 self.change_replica(index, |replica| replica.on_preferred(preferred, told_at_ms));
             }
             FetchAnswer::Outdated => {}
             _ if copied.replica.follower().is_some() => self.leave_follower(index),
+            FetchAnswer::Rejected(_) if copied.replicator.on_probe_failed() => self.touch(index),
+            FetchAnswer::Refused(code) if is_gone(code) && copied.replicator.on_probe_failed() => {
+                self.touch(index)
+            }
             FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, epoch_end),
             FetchAnswer::Refused(code) => {
                 // The leader reports the partition again when the error has ended.

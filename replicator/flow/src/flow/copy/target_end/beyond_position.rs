@@ -44,7 +44,6 @@ pub async fn records_beyond(
                 needs_sequences: true,
                 needs_batches: false,
                 needs_extent: false,
-                follows_unseen_copy: false,
             },
         });
     }

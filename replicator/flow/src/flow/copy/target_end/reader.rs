@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, HashMap};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use strait_client::{Connection, ConnectionError, TopicPartition, UnsupportedApiError};
-use strait_replicator_core::copy::{EndQuestion, EndSearch, Identities, TargetEnd};
+use strait_replicator_core::copy::{EndQuestion, EndSearch, Identities, PartitionState, TargetEnd};
 use strait_wire::batch::BatchError;
 use strait_wire::error_code::{ErrorClass, ErrorCode};
 use strait_wire::message::describe_producers::{DescribeProducersRequest, ProducerState, TopicRequest};
+use strait_wire::message::fetch::PartitionData;
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 use super::retirement::retire;
@@ -43,6 +44,14 @@ pub(in crate::flow) enum EndError {
 }
 
 impl EndError {
+    /// What the partition shows until it tries again.
+    pub(in crate::flow) fn state(&self) -> PartitionState {
+        match self.code() {
+            Some(code @ ErrorCode::TOPIC_AUTHORIZATION_FAILED) => PartitionState::Unauthorized { code },
+            _ => PartitionState::Unreachable { detail: self.to_string() },
+        }
+    }
+
     /// The broker's answer, if it is one.
     pub(in crate::flow) fn code(&self) -> Option<ErrorCode> {
         match self {
@@ -229,24 +238,26 @@ impl EndReader {
     }
 
     async fn fetch(&self, asked: &EndRequest, offset: i64) -> Result<Bytes, EndError> {
-        let (topic, partition) = (&asked.target.topic, asked.partition);
-        let fetch = PartitionFetch {
-            topic,
-            topic_id: asked.target.topic_id,
-            partition,
-            offset,
-            max_bytes: SCAN_BYTES,
-            max_wait_ms: SCAN_WAIT_MS,
-            // The search would take responses without records for a hole in the log.
-            outlasts_throttling: true,
-            ..PartitionFetch::default()
-        };
-        let data = fetch.send(&self.connection).await.map_err(|error| match error {
-            FetchError::Connection(error) => error.into(),
-            FetchError::Unsupported(error) => error.into(),
-            FetchError::Missing => EndError::Missing { topic: topic.clone(), partition },
-            FetchError::Refused(code) => EndError::Refused { topic: topic.clone(), partition, code },
-        })?;
+        let (partition, max_bytes, max_wait_ms) = (asked.partition, SCAN_BYTES, SCAN_WAIT_MS);
+        let fetch = PartitionFetch { partition, offset, max_bytes, max_wait_ms, ..PartitionFetch::default() };
+        let data = fetch_from(&self.connection, &asked.target, fetch).await?;
         Ok(data.records.map_or_else(Bytes::new, |records| records.into_bytes()))
     }
+}
+
+/// Sends a fetch for a partition of this remote topic.
+pub(in crate::flow) async fn fetch_from(
+    connection: &Connection,
+    target: &End,
+    fetch: PartitionFetch<'_>,
+) -> Result<PartitionData, EndError> {
+    let (topic, partition) = (&target.topic, fetch.partition);
+    // A response without records would pass for a hole in the log.
+    let fetch = PartitionFetch { topic, topic_id: target.topic_id, outlasts_throttling: true, ..fetch };
+    fetch.send(connection).await.map_err(|error| match error {
+        FetchError::Connection(error) => error.into(),
+        FetchError::Unsupported(error) => error.into(),
+        FetchError::Missing => EndError::Missing { topic: topic.clone(), partition },
+        FetchError::Refused(code) => EndError::Refused { topic: topic.clone(), partition, code },
+    })
 }
