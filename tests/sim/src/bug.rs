@@ -36,6 +36,8 @@ pub enum Bug {
     IgnoresLateRequests,
     /// The records of a compacted topic are counted after a crash as if none could vanish.
     CountsCompactedRecords,
+    /// A source that was away is trusted to have the same log. Only a run with restores gets there.
+    TrustsNewConnection,
     /// Nobody is told that records may be written twice after retention deleted what they are counted by. Few seeds get there.
     RepeatsInSilence,
 }

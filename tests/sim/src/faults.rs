@@ -27,6 +27,12 @@ pub(crate) fn begin(world: &Rc<World>) {
     if world.plan.has_truncations {
         spawn(Box::pin(truncate_source(world.clone())));
     }
+    for (place, _) in world.places.iter().filter(|_| world.plan.has_restores) {
+        spawn(Box::pin(crate::restore::restore(world.clone(), place.clone())));
+    }
+    if world.plan.is_overtaken {
+        spawn(Box::pin(overtake(world.clone())));
+    }
     if world.plan.has_idle_day {
         spawn(Box::pin(pass_idle_day(world.clone())));
     }
@@ -51,6 +57,34 @@ async fn truncate_source(world: Rc<World>) {
             // No daemon sees the truncation, and the stored position may well be before it.
             world.daemons.take().into_iter().for_each(|process| executor.kill(process));
         }
+    }
+}
+
+/// All daemons die during a burst, and retention deletes the beginning of that burst before one of them is back.
+async fn overtake(world: Rc<World>) {
+    let (executor, source) = (&world.executor, &world.clusters[0]);
+    loop {
+        let (pause_ms, after_burst_ms) = (executor.between(2_000, 4_000), executor.between(20, 200));
+        executor.sleep(pause_ms).await;
+        if !world.is_writing() {
+            return;
+        }
+        let (place, _) = world.any_place();
+        let end = source.borrow().partition(&place).end();
+        applications::write_burst(&world, &place);
+        executor.sleep(after_burst_ms).await;
+        world.daemons.take().into_iter().for_each(|process| executor.kill(process));
+        let bound = source.borrow().partition(&place).bounds(end + 1).first().copied();
+        delete_below(&world, source, &place, bound);
+    }
+}
+
+fn delete_below(world: &World, cluster: &ClusterRef, place: &TopicPartition, offset: Option<i64>) {
+    let (id, stable) = (cluster.borrow().id.clone(), cluster.borrow().partition(place).last_stable());
+    if let Some(offset) = offset.filter(|offset| *offset <= stable) {
+        world.executor.note(|| format!("{id} {place:?} is deleted up to {offset}"));
+        let removed = cluster.borrow_mut().delete_below(place, offset);
+        world.history.remove(&id, place, &removed, Gone::Retention);
     }
 }
 
@@ -168,12 +202,7 @@ async fn strike_once(world: &World) {
         7 if world.plan.has_retention && is_source => {
             let bounds = cluster.borrow().partition(&place).bounds(0);
             let below = executor.between(0, bounds.len().max(1) as u64) as usize;
-            let stable = cluster.borrow().partition(&place).last_stable();
-            if let Some(offset) = bounds.get(below).copied().filter(|offset| *offset <= stable) {
-                executor.note(|| format!("{id} {place:?} is deleted up to {offset}"));
-                let removed = cluster.borrow_mut().delete_below(&place, offset);
-                world.history.remove(&id, &place, &removed, Gone::Retention);
-            }
+            delete_below(world, cluster, &place, bounds.get(below).copied());
         }
         8 => {
             if let Some((place, _)) = world.places.iter().find(|(_, is_compacted)| *is_compacted) {

@@ -191,13 +191,10 @@ impl History {
             let mut copied = Vec::from_iter(
                 target.partition(place).uncommitted().filter(|(id, _)| self.is_of(*id, &flow.source_id)),
             );
-            if flow.keeps_offsets && *is_compacted {
-                // Copies of a record fill the hole before it. A shifted partition is copied at least once after a crash.
+            if *is_compacted && flow.late.borrow().get(place).is_some_and(|late| !late.is_empty()) {
+                // A shifted partition is copied at least once after a crash.
+                copied.sort_unstable();
                 copied.dedup_by_key(|(id, _)| *id);
-                if flow.late.borrow().get(place).is_some_and(|late| !late.is_empty()) {
-                    copied.sort_unstable();
-                    copied.dedup_by_key(|(id, _)| *id);
-                }
             }
             let at = format!("{} {}-{}", flow.id, place.topic, place.partition);
             self.check_order(&at, &copied, self.reported_repeats(place));
@@ -301,11 +298,7 @@ impl Flow {
         let target = self.target.borrow();
         // Records in the order in which they were copied: the last before the offset, and the first behind it.
         let offset_of = |id: RecordId| self.history.offset_of(id, &self.source_id).map(|offset| (id, offset));
-        // A copy in a hole is not its record. That is never below its source offset, even if it is still to be written.
-        let has_copies = self.keeps_offsets && self.places.contains(&(place.clone(), true));
-        let is_still_ahead = |offset: i64| has_copies && offset >= *target_offset;
-        let mut passed = target.partition(place).before(*target_offset).filter_map(|(_, id)| offset_of(id));
-        let before = passed.find(|(_, offset)| !is_still_ahead(*offset));
+        let before = target.partition(place).before(*target_offset).find_map(|(_, id)| offset_of(id));
         let behind = target.partition(place).committed(*target_offset).find_map(|(_, id, _)| offset_of(id));
         let at = format!("{} {}-{}: {group} at {source_offset}", self.id, place.topic, place.partition);
         // A record that is there twice is not skipped while its second copy follows.

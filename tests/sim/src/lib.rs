@@ -20,6 +20,8 @@ mod network;
 // Who pauses flows, and lets stopped partitions continue.
 mod operator;
 mod random;
+// Sources whose leader epochs repeat.
+mod restore;
 // The promises of equal offsets.
 mod same_offsets;
 // Positions, leases and producer ids.
@@ -33,7 +35,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub use bug::Bug;
 
 use executor::Executor;
-use world::World;
+use world::{Plan, Scene, World};
 
 /// What a run showed.
 #[derive(Clone, Debug)]
@@ -48,18 +50,37 @@ pub struct Outcome {
 
 /// Lives through everything that a seed has in store, with a planted bug or without one.
 pub fn run(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
-    live(seed, bug, with_events, false)
+    live(seed, bug, with_events, |executor| Plan::draw(executor, false))
 }
 
 /// The same for a single flow with `offsets = "same"`.
 pub fn run_with_same_offsets(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
-    live(seed, bug, with_events, true)
+    live(seed, bug, with_events, |executor| Plan::draw(executor, true))
 }
 
-fn live(seed: u64, bug: Option<Bug>, with_events: bool, keeps_offsets: bool) -> Outcome {
+/// The same for a single flow whose source is restored from a cold backup.
+pub fn run_with_restores(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
+    live(seed, bug, with_events, |executor| Plan::draw(executor, false).with_restores())
+}
+
+/// The same for a single flow whose stored positions retention overtakes.
+pub fn run_overtaken(seed: u64, bug: Option<Bug>) -> Outcome {
+    live(seed, bug, false, |executor| Plan {
+        scene: Scene::OneWay,
+        is_overtaken: true,
+        has_retention: true,
+        has_old_records: false,
+        has_unclean: false,
+        has_truncations: false,
+        has_idle_day: false,
+        ..Plan::draw(executor, false)
+    })
+}
+
+fn live(seed: u64, bug: Option<Bug>, with_events: bool, draw: fn(&Executor) -> Plan) -> Outcome {
     let executor = Executor::new(seed, with_events);
     let lived = catch_unwind(AssertUnwindSafe(|| {
-        let world = World::new(&executor, bug, keeps_offsets);
+        let world = World::new(&executor, bug, draw(&executor));
         world.run();
         (world.history.violations(), world.history.has_warned_of_repeats())
     }));

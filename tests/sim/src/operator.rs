@@ -39,6 +39,11 @@ pub(crate) async fn attend(world: Rc<World>, flow: Rc<Flow>) {
                 }
                 // The flow is setting the record aside.
                 StateName::Refused => {}
+                StateName::Truncated | StateName::Diverged if world.plan.has_restores => {
+                    flow.resets
+                        .borrow_mut()
+                        .insert(place.clone(), crate::restore::first_missing(&flow, place));
+                }
                 // Retention has deleted the offsets by which the target's records would be counted.
                 StateName::Diverged if shown.position < log_start => {
                     flow.resets.borrow_mut().insert(place.clone(), log_start);

@@ -38,17 +38,14 @@ impl Flow {
                 .filter_map(|(at, id, _)| Some((self.history.offset_of(id, &self.source_id)?, at)))
                 .collect();
             if *is_compacted {
-                // Copies of a record come before it.
+                // A shifted partition may have a record twice.
                 records = BTreeMap::from_iter(records).into_iter().collect();
             }
             let reported = late.get(place).cloned().unwrap_or_default();
             let is_reported =
                 |offset: i64| reported.iter().any(|(first, last)| (*first..=*last).contains(&offset));
-            // The rest of a hole's copies and their record may have been lost or refused.
-            let may_be_copy = *is_compacted && self.may_lose_records;
-            let wrong = records
-                .iter()
-                .find(|(offset, at)| at < offset && !may_be_copy || at > offset && !is_reported(*offset));
+            let wrong =
+                records.iter().find(|(offset, at)| at < offset || at > offset && !is_reported(*offset));
             if let Some((offset, at)) = wrong {
                 self.history.violate(format!(
                     "{place:?}: the record of source offset {offset} is at {at}, unreported"

@@ -124,7 +124,7 @@ pub(crate) fn ledger_of(state: &State, flow: &str, place: &TopicPartition) -> Pa
     for entry in state.iter() {
         if let (
             Key::Loss { flow: of, topic, partition, first_offset, .. },
-            Value::Loss { reason, last_offset, at_ms },
+            Value::Loss { reason, last_offset, at_ms, .. },
         ) = entry
             && (of.as_str(), topic, *partition) == (flow, &place.topic, place.partition)
         {

@@ -56,6 +56,10 @@ pub(crate) struct Plan {
     pub(crate) has_unclean: bool,
     /// The same happens again and again at the source of a single flow.
     pub(crate) has_truncations: bool,
+    /// That source is restored from a cold backup.
+    pub(crate) has_restores: bool,
+    /// Retention overtakes the stored position whenever the daemons have died.
+    pub(crate) is_overtaken: bool,
     /// Some records have timestamps that the target refuses.
     pub(crate) has_refused_records: bool,
     /// Applications also write to the remote partitions.
@@ -75,7 +79,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    fn draw(executor: &Executor, keeps_offsets: bool) -> Self {
+    pub(crate) fn draw(executor: &Executor, keeps_offsets: bool) -> Self {
         let scene = if executor.one_in(3) && !keeps_offsets { Scene::BothWays } else { Scene::OneWay };
         let is_one_way = scene == Scene::OneWay;
         let policy = || if executor.one_in(3) { LossPolicy::Stop } else { LossPolicy::Continue };
@@ -89,6 +93,8 @@ impl Plan {
             has_retention: executor.one_in(4),
             has_unclean: executor.one_in(6),
             has_truncations: executor.one_in(3) && is_one_way,
+            has_restores: false,
+            is_overtaken: false,
             has_refused_records: is_one_way && executor.one_in(2),
             has_foreign_writer: is_one_way && executor.one_in(3),
             has_idle_day: executor.one_in(3),
@@ -129,8 +135,8 @@ pub(crate) struct World {
 }
 
 impl World {
-    pub(crate) fn new(executor: &Executor, bug: Option<Bug>, keeps_offsets: bool) -> Rc<Self> {
-        let plan = Plan::draw(executor, keeps_offsets);
+    pub(crate) fn new(executor: &Executor, bug: Option<Bug>, plan: Plan) -> Rc<Self> {
+        let keeps_offsets = plan.keeps_offsets;
         executor.note(|| format!("{plan:?}"));
         let clusters =
             [(0, 1_000), (1, 5_000)].map(|(side, first)| Cluster::create(executor, NAMES[side], first));
@@ -138,7 +144,7 @@ impl World {
             clusters[1].borrow_mut().timestamp_after_max_ms = TIMESTAMP_AFTER_MAX_MS;
         }
         // Assumed, not ensured by the product (README.md).
-        let is_never_late = plan.has_unclean || plan.has_truncations;
+        let is_never_late = plan.has_unclean || plan.has_truncations || plan.has_restores;
         let line = Line {
             answer_delay_ms: plan.acknowledgement_delay_ms,
             is_never_late,
@@ -174,10 +180,6 @@ impl World {
                 line,
                 allows_markers: plan.allows_markers,
                 keeps_offsets,
-                may_lose_records: plan.has_refused_records
-                    || plan.has_retention
-                    || plan.has_unclean
-                    || plan.has_truncations,
                 late: RefCell::default(),
                 skips: RefCell::default(),
                 is_paused: Cell::new(false),
@@ -258,7 +260,7 @@ impl World {
             }
         }
         self.is_ending.set(true);
-        if self.plan.has_unclean || self.plan.has_truncations {
+        if self.plan.has_unclean || self.plan.has_truncations || self.plan.has_restores {
             applications::write_last_records(self);
         }
         if self.plan.has_held_batches {
@@ -301,7 +303,7 @@ impl World {
                 return Some(format!("{} {place:?} has stopped as {state}", flow.id));
             }
             // A position at the end of the log proves nothing if the log was replaced.
-            if shown.source_epoch != flow.source.borrow().partition(place).leader_epoch {
+            if shown.source_leadership != Some(flow.source.borrow().partition(place).leadership()) {
                 return Some(format!("{} has not fetched {place:?} from its new leader", flow.id));
             }
         }

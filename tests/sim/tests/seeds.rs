@@ -1,6 +1,6 @@
 //! Runs of many seeds. `STRAIT_SEEDS=10000` runs more of them, from `STRAIT_FIRST_SEED` on; `STRAIT_SEED=n` one, with its events.
 
-use strait_sim::{Bug, Outcome, run, run_with_same_offsets};
+use strait_sim::{Bug, Outcome, run, run_overtaken, run_with_restores, run_with_same_offsets};
 
 /// Seeds of a normal run, within which each planted bug must be found.
 const SEEDS: u64 = 500;
@@ -42,6 +42,15 @@ fn no_seed_breaks_equal_offsets() {
     });
 }
 
+#[test]
+fn no_seed_hides_a_restored_source() {
+    assert_seeds_pass("no_seed_hides_a_restored_source", SEEDS / 2, |seed, with_events| {
+        run_with_restores(seed, None, with_events)
+    });
+    let trusting = |seed| run_with_restores(seed, Some(Bug::TrustsNewConnection), false).violations;
+    assert!((0..SEEDS).flat_map(trusting).any(|text| text.contains("is lost")), "restores hide no record");
+}
+
 /// Rare runs in which the source has lost or compacted records that the target has beyond the position.
 #[test]
 fn records_that_cannot_be_counted_are_reported() {
@@ -55,16 +64,14 @@ fn records_that_cannot_be_counted_are_reported() {
 }
 
 /// A daemon dies, and retention has deleted records that it copied after its last stored position. The partition stops, and a person
-/// resets it. Few seeds get there, and a change of the model or of a rule can lead one elsewhere, so the search begins with a known one.
+/// resets it.
 #[test]
 fn records_come_twice_only_with_a_warning() {
-    const KNOWN: u64 = 2377;
-    let mut runs = (KNOWN..KNOWN + 4 * SEEDS)
-        .map(|seed| (seed, run_with_same_offsets(seed, Some(Bug::RepeatsInSilence), false).violations));
+    let mut runs = (0..SEEDS).map(|seed| (seed, run_overtaken(seed, Some(Bug::RepeatsInSilence)).violations));
     let (seed, silent) = runs.find(|(_, violations)| !violations.is_empty()).expect("a seed with repeats");
     println!("seed {seed}, without the warning: {silent:?}");
     assert!(silent.iter().all(|text| text.contains("doubled") || text.contains("skips")), "{silent:?}");
-    let warned = run_with_same_offsets(seed, None, false);
+    let warned = run_overtaken(seed, None);
     assert!(warned.has_warned_of_repeats && warned.violations.is_empty(), "{:?}", warned.violations);
 }
 
@@ -72,6 +79,8 @@ fn records_come_twice_only_with_a_warning() {
 fn each_planted_bug_is_found() {
     let mut missed = Vec::new();
     for bug in Bug::ALL {
+        // Equal offsets retire no producer id, so only there does nothing but the lease stop a former owner.
+        let run = if bug == Bug::IgnoresLease { run_with_same_offsets } else { run };
         match (0..SEEDS).find(|seed| !run(*seed, Some(bug), false).violations.is_empty()) {
             Some(seed) => println!("{bug:?}: found by seed {seed}"),
             None => missed.push(bug),

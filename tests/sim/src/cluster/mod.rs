@@ -261,6 +261,13 @@ impl Cluster {
         removed
     }
 
+    /// A partition loses up to so many offsets without a new leader epoch.
+    pub(crate) fn restore(&mut self, place: &TopicPartition, offsets: i64) -> Removed {
+        let Some(partition) = self.partitions.get_mut(place) else { return Removed::default() };
+        let end = partition.bounds(partition.high_watermark - offsets).first().copied();
+        partition.restore(end.unwrap_or(partition.end()))
+    }
+
     pub(crate) fn delete_below(&mut self, place: &TopicPartition, offset: i64) -> Removed {
         self.partitions.get_mut(place).map(|partition| partition.delete_below(offset)).unwrap_or_default()
     }

@@ -59,6 +59,7 @@ pub(crate) struct Partition {
     pub(crate) high_watermark: i64,
     pub(crate) producers: Producers,
     pub(crate) leader_epoch: i32,
+    restores: u32,
     /// Epochs with their first offsets.
     epochs: Vec<(i32, i64)>,
     aborted: Vec<CompletedTransaction>,
@@ -73,6 +74,7 @@ impl Default for Partition {
             high_watermark: 0,
             producers: Producers::new(0),
             leader_epoch: 0,
+            restores: 0,
             epochs: vec![(0, 0)],
             aborted: Vec::new(),
             items: BTreeMap::new(),
@@ -204,6 +206,21 @@ impl Partition {
         let (found, _) = *self.epochs.get(behind.checked_sub(1)?)?;
         let end = self.epochs.get(behind).map_or(self.end(), |(_, first)| *first);
         Some((found, end))
+    }
+
+    /// Changes whenever a client gets a new leader or loses its connection.
+    pub(crate) fn leadership(&self) -> (i32, u32) {
+        (self.leader_epoch, self.restores)
+    }
+
+    /// The log is replaced by a backup that ends at `end`, and that knows no later leader epoch.
+    pub(crate) fn restore(&mut self, end: i64) -> Removed {
+        let removed = self.change_leader(end);
+        self.epochs.pop();
+        self.leader_epoch = self.epochs.last().map_or(0, |(epoch, _)| *epoch);
+        self.restores += 1;
+        self.replicated(end);
+        removed
     }
 
     /// Another replica leads, which lacks what is behind `end`.

@@ -100,6 +100,7 @@ impl Copy {
             if executor.now() >= ticked_at + TICK_MS {
                 (ticked_at, ticks) = (executor.now(), ticks + 1);
                 self.follow_operator();
+                self.give_turns();
                 if ticks % POSITION_TICKS == 0 {
                     self.publisher.borrow_mut().on_interval();
                 }
@@ -167,7 +168,7 @@ impl Copy {
                 is_idle: replicator.is_idle()
                     && replicator.padding().is_none()
                     && !replicator.awaits_stored_position(),
-                source_epoch: copied.source_epoch,
+                source_leadership: copied.answered_in.filter(|_| replicator.is_source_proven()),
                 stopped_as: Some(replicator.state())
                     .filter(|state| state.is_stopped())
                     .map(|state| state.name()),

@@ -29,7 +29,7 @@ impl Copy {
             };
             let fetched = self.context.fetches.submit(move |cluster, reply| {
                 let data = cluster.fetch(&place, offset, epoch, true, FETCH_BYTES);
-                reply.send((data, cluster.partition(&place).leader_epoch));
+                reply.send((data, cluster.partition(&place).leadership()));
             });
             let copy = self.clone();
             self.context.spawn(async move {
@@ -40,11 +40,20 @@ impl Copy {
                     // A broker holds a fetch open while there is nothing.
                     copy.context.executor.sleep(20).await;
                 }
-                if let Ok((data, leader_epoch)) = fetched {
-                    copy.on_fetched(index, offset, data, leader_epoch).await;
+                if let Ok((data, leadership)) = fetched {
+                    copy.on_fetched(index, offset, data, leadership).await;
                 }
                 copy.with(index, |copied| copied.is_fetching = false);
             });
+        }
+    }
+
+    pub(super) fn give_turns(&self) {
+        for index in self.indexes() {
+            let copied = &mut self.partitions.borrow_mut()[index];
+            if !copied.is_asking && copied.replicator.fetch_offset().is_some() {
+                copied.replicator.take_turn();
+            }
         }
     }
 
@@ -53,17 +62,23 @@ impl Copy {
         index: usize,
         asked: i64,
         mut data: PartitionData,
-        leader_epoch: i32,
+        leadership: (i32, u32),
     ) {
-        let wanted = self.partitions.borrow()[index].replicator.fetch_offset();
+        let wanted = {
+            let copied = &mut self.partitions.borrow_mut()[index];
+            let is_new = copied.answered_in.replace(leadership).is_some_and(|last| last != leadership);
+            if is_new && !self.context.flow.has(Bug::TrustsNewConnection) {
+                copied.replicator.doubt_source();
+            }
+            copied.replicator.fetch_offset()
+        };
         match FetchAnswer::of(&data, asked, wanted) {
-            FetchAnswer::Records { offset, is_current } => {
-                self.with(index, |copied| {
+            FetchAnswer::Records { is_current } => {
+                let admitted = self.with(index, |copied| {
                     copied.source.on_response(&data, copied.rewriter.rules(), is_current);
-                    if is_current {
-                        copied.source_epoch = leader_epoch;
-                    }
+                    copied.replicator.admit_response(&data, is_current)
                 });
+                let Some(offset) = admitted else { return };
                 data.aborted_transactions.take_if(|_| self.context.flow.has(Bug::CopiesAborted));
                 if let Err(unknown) = self.take_in(index, offset, &data) {
                     self.with(index, |copied| copied.is_asking = true);
@@ -71,6 +86,7 @@ impl Copy {
                     self.with(index, |copied| copied.is_asking = false);
                 }
             }
+            FetchAnswer::Rejected(_) if self.with(index, |copied| copied.replicator.on_probe_failed()) => {}
             FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, asked, epoch_end).await,
             FetchAnswer::Refused(_) | FetchAnswer::Outdated => {}
         }

@@ -4,16 +4,18 @@
 use std::rc::Rc;
 
 use strait_replicator_core::copy::{
-    AtTarget, EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch,
+    EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch, TargetRead,
 };
 use strait_replicator_core::state_record::{Key, Value};
-use strait_wire::batch::DecompressionLimit;
 use strait_wire::error_code::ErrorCode;
+use strait_wire::message::fetch::PartitionData;
 
 use super::copy::Copy;
 use super::positions::{name_of, place_name};
 use crate::bug::Bug;
-use crate::network::Lost;
+
+/// Far less than the daemon reads, so that a comparison often takes several reads.
+const READ_BYTES: usize = 4_000;
 
 impl Copy {
     /// Gives an event of a partition to the rules.
@@ -55,8 +57,8 @@ impl Copy {
                 self.with(index, |copied| copied.is_setting_aside = true);
                 self.context.spawn(async move { copy.set_aside(index, loss, to_dead_letter_topic).await });
             }
-            LossAction::ReadTargetRecord { offset, generation } => {
-                self.context.spawn(async move { copy.read_target_record(index, offset, generation).await });
+            LossAction::ReadTarget(read) => {
+                self.context.spawn(async move { copy.read_target(index, read).await });
             }
             LossAction::ReportRepeats(records) => {
                 self.context.flow.report_repeats(&self.place(index), records)
@@ -89,24 +91,23 @@ impl Copy {
         }
     }
 
-    async fn read_target_record(&self, index: usize, offset: i64, generation: u64) {
-        let place = self.place(index);
-        let fetched =
-            self.context.produces.call(move |cluster| cluster.fetch(&place, offset, -1, false, 0)).await;
-        let (now, compares) = (self.now(), !self.context.flow.has(Bug::CountsAcrossTruncation));
+    async fn read_target(&self, index: usize, read: TargetRead) {
+        let (place, bytes) = (self.place(index), (read.max_bytes() as usize).min(READ_BYTES) - 1);
+        let fetched = self
+            .context
+            .produces
+            .call(move |cluster| cluster.fetch(&place, read.offset, -1, read.is_committed(), bytes));
+        let is_answer =
+            |data: &PartitionData| data.high_watermark > read.offset || !ErrorCode(data.error_code).is_ok();
+        let (fetched, now) = (fetched.await.ok().filter(is_answer), self.now());
         self.with(index, |copied| match fetched {
-            Ok(data) if !compares || ErrorCode(data.error_code) == ErrorCode::OFFSET_OUT_OF_RANGE => {
-                copied.replicator.on_target_record(generation, &AtTarget::Deleted);
+            Some(mut data) => {
+                data.records.take_if(|_| self.context.flow.has(Bug::CountsAcrossTruncation));
+                copied.replicator.on_target_read(read, &data, &self.identities.borrow());
             }
-            Ok(data) if data.records.as_ref().is_some_and(|records| !records.is_empty()) => {
-                let bytes = data.records.unwrap_or_default().into_bytes();
-                let found =
-                    AtTarget::find(bytes, offset, &self.identities.borrow(), DecompressionLimit(16 << 20));
-                copied.replicator.on_target_record(generation, &found.expect("the target has whole batches"));
-            }
-            Ok(_) | Err(Lost) => {
+            None => {
                 let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
-                copied.replicator.on_target_record_failed(generation, state, now);
+                copied.replicator.on_target_read_failed(read, state, now);
             }
         });
     }

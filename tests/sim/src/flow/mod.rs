@@ -47,8 +47,8 @@ pub(crate) struct Shown {
     /// Next to copy.
     pub(crate) position: i64,
     pub(crate) is_idle: bool,
-    /// The leader epoch in which the source last accepted a fetch.
-    pub(crate) source_epoch: i32,
+    /// The leadership in which the source has proven that it continues what was fetched.
+    pub(crate) source_leadership: Option<(i32, u32)>,
     pub(crate) stopped_as: Option<StateName>,
 }
 
@@ -69,8 +69,6 @@ pub(crate) struct Flow {
     pub(crate) allows_markers: bool,
     /// It has `offsets = "same"`.
     pub(crate) keeps_offsets: bool,
-    /// The run has refused records, retention or truncations.
-    pub(crate) may_lose_records: bool,
     /// The first and last source offset of each range of late records that it has shown.
     pub(crate) late: RefCell<BTreeMap<TopicPartition, BTreeSet<(i64, i64)>>>,
     pub(crate) is_paused: Cell<bool>,

@@ -31,8 +31,8 @@ pub(super) struct CopiedPartition {
     pub(super) is_fetching: bool,
     pub(super) is_setting_aside: bool,
     pub(super) is_resetting: bool,
-    /// The leader epoch in which the source last accepted a fetch.
-    pub(super) source_epoch: i32,
+    /// The leadership in which the source has answered last.
+    pub(super) answered_in: Option<(i32, u32)>,
     pub(super) source: SourceLog,
     /// Sequences of the position that was stored last, for a planted bug.
     pub(super) stored: Option<Position>,
@@ -60,12 +60,13 @@ impl CopiedPartition {
         let mut rewriter = Rewriter::new(RewriteRules::default());
         *rewriter.left_out() = ledger.left_out();
         let mut replicator = PartitionReplicator::new(SETTINGS, position, adopt_sequences);
+        replicator.doubt_source();
         if flow.keeps_offsets {
             replicator.keep_offsets(SameOffsetRules {
                 abilities: Abilities::ALL.into(),
                 may_delete: !is_compacted,
                 deletes_older_records: false,
-                codec: strait_wire::batch::Compression::None,
+                required_codec: Some(strait_wire::batch::Compression::None),
             });
         }
         replicator.set_rules(WriteRules {
@@ -84,7 +85,7 @@ impl CopiedPartition {
             is_fetching: false,
             is_setting_aside: false,
             is_resetting: false,
-            source_epoch: -1,
+            answered_in: None,
             ledger,
             source,
             stored: None,
