@@ -322,6 +322,7 @@ fn replay(history: &History, strait: PathBuf, port: u16, shows_logs: bool) -> Re
         bail!("only the simulation can play this step: {step}");
     }
     ensure!(history.setup.gateways.is_none(), "only the simulation can play a history with gateways");
+    ensure!(!history.setup.has_three_brokers, "only the simulation can play a history with three brokers");
     ensure!(strait.is_file(), "--strait {} is not a file; name the executable `strait`", strait.display());
     let in_simulation = run::simulate_apart(history)?;
     print!("{}", history.setup);

@@ -36,13 +36,14 @@ struct Tally {
 
 impl Tally {
     fn add(&mut self, known: &KnownFailures, Played { seed, outcome, second_trace }: Played) {
-        let circumstances = Vec::from_iter(outcome.circumstances.iter().map(ToString::to_string)).join(" ");
         let mut has_failed = second_trace.is_some_and(|trace| trace != outcome.trace);
         if has_failed {
             println!("seed {seed}: NOT REPEATED: the second run had another trace of requests");
         }
         for failure in &outcome.failures {
-            let is_known = known.has(failure.symptom, &outcome.circumstances);
+            let then = outcome.circumstances_then.get(&failure.symptom).unwrap_or(&outcome.circumstances);
+            let circumstances = Vec::from_iter(then.iter().map(ToString::to_string)).join(" ");
+            let is_known = known.has(&seed, failure.symptom, then);
             println!(
                 "seed {seed}: {} {} [{circumstances}]: {}",
                 if is_known { "known" } else { "NEW" },

@@ -17,7 +17,6 @@ pub(crate) struct FlowStatus {
     pub(crate) inactive: Option<Inactive>,
     pub(crate) partition_count: u64,
     pub(crate) lag_records: Option<i64>,
-    pub(crate) repeated_records_total: u64,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -87,7 +86,15 @@ pub(crate) struct ActiveSide {
     pub(crate) split_brain_at_ms: Option<i64>,
 }
 
-/// An entry of a ledger, or records that a report counts as unsent.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Ledger {
+    pub(crate) ledger: Vec<Loss>,
+    /// What the audit has found.
+    #[serde(default)]
+    pub(crate) differences: Vec<Loss>,
+}
+
+/// An entry of a ledger, a difference, or records that a report counts as unsent.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Loss {
     pub(crate) topic: String,
@@ -96,6 +103,11 @@ pub(crate) struct Loss {
     pub(crate) last_offset: i64,
     /// Only in a ledger.
     pub(crate) reason: Option<String>,
+    #[serde(default)]
+    pub(crate) at_ms: i64,
+    /// Nobody has accepted or repaired it yet.
+    #[serde(default)]
+    pub(crate) is_open: bool,
     /// Only in a report.
     pub(crate) records: Option<usize>,
 }

@@ -11,9 +11,17 @@ use strum::{Display, EnumString};
 #[strum(serialize_all = "snake_case")]
 #[value(rename_all = "snake_case")]
 pub(crate) enum Symptom {
-    /// A cluster lacks a record that another one has, and Strait has not named it as lost.
+    /// Strait says `protected`, although a log has been wrong for half a minute of calm.
+    WronglyProtected,
+    /// A planned move has passed, although a log at its destination is wrong.
+    WronglyPassed,
+    /// A cluster lacks a record that another one has, and nobody has accepted a true report of that.
     MissingRecord,
-    /// Retention removed a record before it was copied, and Strait has not named it as lost.
+    /// A copy has a record that its source has lost, or had before it was recreated, likewise.
+    SurplusRecord,
+    /// A remote topic has records of another producer, likewise.
+    StrayRecord,
+    /// Retention removed a record before it was copied, likewise.
     UnnamedLoss,
     /// A ledger names records as lost that were written at the flow's own target, and that Strait had long since copied from there.
     FalseLoss,
@@ -37,6 +45,8 @@ pub(crate) enum Symptom {
     CopyDeleted,
     /// A flow follows deletions, and the target keeps a deleted record without a word.
     DeletionNotFollowed,
+    /// Clients were moved to a cluster that has records which they had deleted.
+    ErasedRecordReturned,
     EndlessRepeats,
     /// With equal offsets, the clusters disagree about an offset, and the status does not say so.
     UnreportedShift,
@@ -57,6 +67,10 @@ pub(crate) enum Symptom {
     HookLeftClosed,
     /// A retention that an application has raised is shorter again.
     RetentionShortened,
+    /// A remote topic has another value for a config that its source topic sets.
+    ConfigNotCopied,
+    /// An operation that needs an approval has begun without one, or with that of the person who asked for it.
+    ApprovalBypassed,
     StrayWriteUnnoticed,
     WrongUnsentCount,
     WrongRereadCount,
@@ -95,6 +109,8 @@ pub(crate) enum Symptom {
     ProducerReordered,
     /// A partition has a record of a gateway's producer twice, and no fault has kept the first response from it across a switch.
     ProducerDoubled,
+    /// The same after such a fault.
+    ResentBatchDoubled,
     /// A gateway's consumer never got a record that the active cluster has.
     ConsumerSkipped,
     PartialTransaction,
@@ -144,6 +160,8 @@ pub(crate) enum Circumstance {
     Failover,
     /// A cluster returned without some of its data.
     Damage,
+    /// Strait has listed a loss or a difference.
+    Loss,
     Days,
     Expiry,
     Refusal,
@@ -156,6 +174,12 @@ pub(crate) enum Circumstance {
     /// A topic was copied again, pruned or reset.
     Recopy,
     StrayWrite,
+    /// Another replicator has written copies.
+    OtherTool,
+    /// A request has been held for more than 30 s.
+    LateRequest,
+    /// Leaders have changed in a cluster of three brokers.
+    Election,
     SameOffsets,
     Latest,
     TwoWay,

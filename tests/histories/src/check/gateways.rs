@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::excuses::of_refused_commit;
 use super::{
-    Arrival, Circumstance, Ending, Facts, Failure, Fate, Log, LogId, Outage, RecordId, Sent, Symptom,
+    Arrival, Circumstance, Ending, Excuse, Facts, Failure, Fate, Log, LogId, Outage, RecordId, Sent, Symptom,
 };
 use crate::history::{GATEWAY_TOPICS, Process, Site};
 
+/// The only client of a gateway that reads with `read_uncommitted`.
+pub(crate) const UNCOMMITTED_READER: &str = "the consumer without a group";
 /// An instance learns of a switch within its lease of 5 s after it can see the new cluster again.
 const LEARNING_TIME: Duration = Duration::from_secs(6);
 /// Clients may notice a fault for this long after its end: one request's timeout, and one session's.
@@ -17,12 +20,11 @@ const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What must hold when the faults have ended, and the clients have finished.
 pub(crate) fn check_gateways(facts: &Facts) -> Vec<Failure> {
-    let checks =
-        [lost, old_acknowledgement, reordered, doubled, broken_transaction, noticed, fenced, wrong_cluster];
-    checks.into_iter().filter_map(|check| check(facts)).chain(unread(facts)).collect()
+    let checks = [lost, old_acknowledgement, reordered, broken_transaction, noticed, fenced, wrong_cluster];
+    checks.into_iter().filter_map(|check| check(facts)).chain(doubled(facts)).chain(unread(facts)).collect()
 }
 
-/// Tells the checks of the copy about the repeats and the stray writes that faults explain.
+/// Tells the checks of the copy about the repeats that are judged here, and about the stray writes that faults explain.
 pub(crate) fn note_explained(facts: &mut Facts) {
     let (mut repeats, mut strays) = (Vec::new(), Vec::new());
     for (&id, sent) in &facts.gateways.sends {
@@ -33,7 +35,9 @@ pub(crate) fn note_explained(facts: &mut Facts) {
     }
     repeats.into_iter().for_each(|id| facts.records[id].may_repeat = true);
     for (id, site, is_acknowledged) in strays {
-        facts.records[id].is_optional |= is_acknowledged;
+        if is_acknowledged {
+            facts.excuse(Excuse::SplitSites, id);
+        }
         facts.late_writes_at.insert(site);
         facts.circumstances.insert(Circumstance::StrayWrite);
     }
@@ -164,16 +168,25 @@ fn reordered(facts: &Facts) -> Option<Failure> {
     })
 }
 
-fn doubled(facts: &Facts) -> Option<Failure> {
-    active_logs(facts).find_map(|(log_id, log)| {
+fn doubled(facts: &Facts) -> Vec<Failure> {
+    let mut found = BTreeMap::new();
+    for (log_id, log) in active_logs(facts) {
         let mut seen = BTreeSet::new();
-        let is_unexplained =
-            |id: &RecordId| facts.gateways.sends.get(id).is_some_and(|sent| !may_be_doubled(facts, sent));
-        let id = log.records().filter(|id| !seen.insert(*id)).find(is_unexplained)?;
-        let arrivals = &facts.gateways.sends[&id].arrivals;
-        let detail = format!("{log_id} has {} twice, after {arrivals:.3?}", facts.describe(id));
-        Some(Failure::new(Symptom::ProducerDoubled, detail))
-    })
+        for (id, sent) in log
+            .records()
+            .filter(|id| !seen.insert(*id))
+            .filter_map(|id| Some((id, facts.gateways.sends.get(&id)?)))
+        {
+            let symptom = match may_be_doubled(facts, sent) {
+                true if sent.arrivals.iter().any(|one| is_split_off(facts, *one)) => continue,
+                true => Symptom::ResentBatchDoubled,
+                false => Symptom::ProducerDoubled,
+            };
+            let detail = || format!("{log_id} has {} twice, after {:.3?}", facts.describe(id), sent.arrivals);
+            found.entry(symptom).or_insert_with(detail);
+        }
+    }
+    found.into_iter().map(|(symptom, detail)| Failure::new(symptom, detail)).collect()
 }
 
 /// Finds a consumer that has not got a record which the active cluster has.
@@ -192,13 +205,16 @@ pub(crate) fn unread(facts: &Facts) -> Option<Failure> {
 fn broken_transaction(facts: &Facts) -> Option<Failure> {
     let (gateways, visible) = (&facts.gateways, visible_records(facts));
     gateways.transactions.iter().find_map(|transaction| {
-        let is_read = |id: &RecordId| gateways.read.values().any(|read| read.contains(id));
+        let is_read = |id: &RecordId| {
+            gateways.read.iter().any(|(name, read)| name != UNCOMMITTED_READER && read.contains(id))
+        };
         let shown = *transaction.records.iter().find(|id| visible.contains(id) || is_read(id))?;
-        // A commit that the new cluster refuses may have succeeded at the old one. An instance that is cut off switches late.
         let mut arrivals = gateways.sends.get(&shown).into_iter().flat_map(|sent| &sent.arrivals);
-        let may_be_committed = transaction.ending == Ending::Refused
-            && (gateways.switches_during(transaction.time.clone()).any(|switch| switch.is_failover)
-                || arrivals.any(|one| is_split_off(facts, *one)));
+        let excuse = of_refused_commit(
+            gateways.switches_during(transaction.time.clone()).any(|switch| switch.is_failover),
+            arrivals.any(|one| is_split_off(facts, *one)),
+        );
+        let may_be_committed = transaction.ending == Ending::Refused && excuse.is_some();
         if matches!(transaction.ending, Ending::Aborted | Ending::Refused) && !may_be_committed {
             let detail = format!("consumers get {}, whose transaction was aborted", facts.describe(shown));
             return Some(Failure::new(Symptom::AbortedRecordVisible, detail));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::health::has_ring;
+use super::reports::Reports;
 use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names};
 use crate::history::{Group, Site, Topic};
 
@@ -79,7 +79,7 @@ pub(crate) fn check_start_of_read(
 ) -> Option<Failure> {
     let (reader, site) = (facts.readers.get(&(group, topic))?, facts.topics[&topic].consumers_at);
     let (_, committed_site) = reader.committed?;
-    if committed_site == site || facts.has(Circumstance::Damage) || facts.has(Circumstance::Recopy) {
+    if committed_site == site {
         return None;
     }
     divided(facts, group, topic, site).into_iter().find_map(|(log, _, ahead)| {
@@ -88,23 +88,6 @@ pub(crate) fn check_start_of_read(
             match (is_planned_move_running, facts.committed.contains_key(&(group, log.clone()))) {
                 (true, _) if !facts.has(Circumstance::Failover) => {
                     (Symptom::GroupSentEarly, "was sent there before its offset")
-                }
-                // Kafka accepts no offset from outside for a group that has members, so a move can only name a commit that comes this late.
-                (false, false)
-                    if facts.notes.iter().any(|gap| {
-                        gap.starts_with(&format!("group {group} committed at {committed_site} after"))
-                    }) =>
-                {
-                    return None;
-                }
-                // The manual says that no offset can be translated in a ring.
-                (false, false)
-                    if has_ring(facts)
-                        && facts.notes.iter().any(|gap| {
-                            gap.starts_with(&format!("group {group} was not moved to {site}"))
-                        }) =>
-                {
-                    return None;
                 }
                 (false, false) => (Symptom::GroupLostOffset, "has no offset there"),
                 _ => return None,
@@ -126,7 +109,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
 }
 
 fn skipped(facts: &Facts) -> Option<Failure> {
-    let mut named = facts.named_records();
+    let mut named = Reports::all(facts).records();
     named.extend(
         facts
             .passed_by_groups
@@ -150,15 +133,10 @@ fn skipped(facts: &Facts) -> Option<Failure> {
         };
         let is_skipped = |id: &RecordId| {
             let record = &facts.records[*id];
-            let is_excused = record.is_optional
+            let is_excused = record.is_optional()
+                || record.is_deleted
                 || record.is_private && has_filter
                 || named.contains(id)
-                || reader.may_miss.contains(id)
-                || reader
-                    .not_rewound
-                    .get(&record.log)
-                    .zip(record.offset)
-                    .is_some_and(|(passed, at)| passed.contains(&at))
                 || !record.not_expected_at.is_empty();
             record.fate == Fate::Acknowledged && !reader.read.contains(id) && !is_excused
         };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::answers::CheckResult;
 use super::deletions::is_held_back;
 use super::records::{doubled, lacking, missing};
+use super::reports::Reports;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, PartitionStatus, RecordId, Symptom, Verification};
 use crate::history::{MISTYPED_PATTERN, Naming, Pair, Site};
@@ -55,6 +56,7 @@ fn attention(facts: &Facts) -> Option<String> {
             .find(|(of, id, _)| (of, *id) == (daemon, pair) && state != "paused")?;
         // These two tell of the last drill and the last verification, which may have met a fault that has ended since.
         let is_of_past = |check: &CheckResult| ["drill", "verification"].contains(&check.check.as_str());
+        let has_intruder = facts.records.iter().any(|one| one.is_at_standby && one.log.site == pair.target);
         let is_true = |check: &CheckResult| {
             let is_removed = |(flow, topic): &(Pair, String)| {
                 let is_written_there =
@@ -66,7 +68,8 @@ fn attention(facts: &Facts) -> Option<String> {
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)
                 || check.found.contains("finds none of its topics") && has_only_second_paths(facts, pair)
-                || check.check == "other_writers" && facts.late_writes_at.contains(&pair.target)
+                || check.check == "other_writers"
+                    && (facts.late_writes_at.contains(&pair.target) || has_intruder)
         };
         let failed = readiness
             .checks
@@ -103,9 +106,7 @@ fn is_leftover(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
     let next = entries.filter(|entry| entry.offset >= offset).find_map(|entry| entry.record);
     next.is_some_and(|id| {
         let record = &facts.records[id];
-        record.is_optional
-            && facts.topics[&record.topic].was_deleted
-            && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
+        record.is_deleted && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
     })
 }
 
@@ -176,8 +177,8 @@ pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<
     let routes = routes(facts);
     let has_idle_flow =
         facts.setup.flows.iter().any(|flow| routes.iter().all(|route| route.pair() != flow.pair));
-    let has_cause = facts.has(Circumstance::StrayWrite)
-        || !facts.named.is_empty()
+    let has_cause = facts.has(Circumstance::StrayWrite) && facts.has(Circumstance::Move)
+        || facts.named.iter().any(|named| named.reason.is_none())
         || has_idle_flow
         || facts.setup.flows.iter().any(|flow| is_held_back(facts, flow.pair));
     attention(facts)
@@ -189,7 +190,7 @@ pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<
 /// Checks that the records from `first` on have reached every copy, or else that the status says so. An error means that they
 /// have not arrived yet, and has the failure if nothing needs attention.
 pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Option<Failure>> {
-    let named = facts.named_records();
+    let named = Reports::all(facts);
     let routes = routes(facts);
     let Some(route) = routes.iter().find(|route| missing(facts, route, &named).iter().any(|id| *id >= first))
     else {
@@ -255,11 +256,27 @@ pub(crate) fn check_stop(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -
             return None;
         }
         _ if facts.has(Edit) && facts.has(SameOffsets) => return None,
-        _ => &[Damage, DeletedTopic, Recopy, StrayWrite, Failover],
+        _ => &[Damage, DeletedTopic, Recopy, StrayWrite, Failover, OtherTool],
     };
     let detail =
         format!("{}-{} of {flow} is {}: {}", stopped.topic, stopped.partition, stopped.state, stopped.detail);
     (!causes.iter().any(|cause| facts.has(*cause))).then(|| Failure::new(Symptom::NeedlessStop, detail))
+}
+
+/// Checks that the history has a cause for a difference that the audit has found. `records.rs` judges the entries of ledgers.
+pub(crate) fn check_difference(facts: &Facts, flow: &str, topic: &str, kind: &str) -> Option<Failure> {
+    use Circumstance::*;
+    let causes: &[Circumstance] = match kind {
+        "written_at_target" if !facts.late_writes_at.is_empty() => return None,
+        "written_at_target" => &[StrayWrite, OtherTool],
+        "missing_at_target" => &[Damage, Recopy, Expiry, OtherTool],
+        "altered_at_target" => &[Damage, Recopy],
+        "kept_at_target" => &[Damage, Days, DeletedTopic],
+        "not_compared" => &[],
+        _ => return None,
+    };
+    let detail = format!("the audit of {flow} has found {kind} in {topic}");
+    (!causes.iter().any(|cause| facts.has(*cause))).then(|| Failure::new(Symptom::FalseAlarm, detail))
 }
 
 /// Whether some topics are in trouble, and nothing else has happened that could delay the others.
@@ -274,7 +291,7 @@ pub(super) fn held_up(facts: &Facts) -> Option<Failure> {
     if !can_be_held_up(facts) || !facts.calm_elsewhere.has_lasted(COPY_TIME, facts.now) {
         return None;
     }
-    let named = facts.named_records();
+    let named = Reports::all(facts);
     let is_overdue = |id: &RecordId| {
         let record = &facts.records[*id];
         !facts.troubled_topics.contains(&record.topic) && record.at + COPY_TIME < facts.now
@@ -298,7 +315,7 @@ pub(super) fn held_up(facts: &Facts) -> Option<Failure> {
 }
 
 pub(crate) fn check_verification(facts: &Facts, flow: Pair, verification: &Verification) -> Option<Failure> {
-    let (named, routes) = (facts.named_records(), routes(facts));
+    let (named, routes) = (Reports::accepted(facts), routes(facts));
     let routes: Vec<_> = routes.iter().filter(|route| route.pair() == flow).collect();
     if verification.differences == 0 {
         let found = routes

@@ -2,6 +2,7 @@
 
 mod answers;
 mod deletions;
+mod excuses;
 mod facts;
 mod failure;
 mod gateways;
@@ -13,28 +14,37 @@ mod offsets;
 mod permissions;
 mod protection;
 mod records;
+mod reports;
 mod routes;
 mod schemas;
 mod sites;
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 pub(crate) use answers::{
-    ActiveSide, FlowStatus, Loss, PartitionStatus, Protection, Readiness, Report, ReportedOperation,
+    ActiveSide, FlowStatus, Ledger, Loss, PartitionStatus, Protection, Readiness, Report, ReportedOperation,
     Verification,
 };
+pub(crate) use excuses::Excuse;
 pub(crate) use facts::{
     Arrival, Ending, Entry, Facts, Fate, Log, LogId, Named, Outage, RecordId, Sent, Transaction, Written,
 };
 pub(crate) use failure::{Circumstance, Failure, Symptom};
-pub(crate) use gateways::{check_gateways, note_explained, split_clients, unread, unserved};
+pub(crate) use gateways::{
+    UNCOMMITTED_READER, check_gateways, note_explained, split_clients, unread, unserved,
+};
 pub(crate) use groups::check_start_of_read;
-pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_verification, is_second_path};
+pub(crate) use health::{
+    can_be_held_up, check_difference, check_protection, check_stop, check_verification, is_second_path,
+};
 pub(crate) use known::KnownFailures;
 pub(crate) use moves::BeforeMove;
 pub(crate) use permissions::{acl, check_open_sides};
-pub(crate) use routes::{carries, readable_names, third_cluster, written_name};
+pub(crate) use reports::has_target_offsets;
+pub(crate) use routes::{carries, copied_topics, readable_names, third_cluster, written_name};
 pub(crate) use schemas::DRAFT;
+pub(crate) use verdict::{check_verdict, note_wrong_logs};
 
 /// What must hold at all times.
 pub(crate) fn check_always(facts: &Facts) -> Vec<Failure> {

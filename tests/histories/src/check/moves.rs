@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::PartitionAccount;
+use super::excuses::SHORT_JUMP;
 use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_before_copy};
-use super::offsets::SHORT_JUMP;
+use super::reports::Reports;
 use super::routes::routes;
+use super::verdict::{are_logs_right, check_destination};
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Group, Move, Operation, Topic, Unsent};
 
@@ -41,12 +43,14 @@ impl BeforeMove {
             let all = rereads_before_cleanup(facts, group, topic, site);
             ((group, topic), (all, requested_repeats(facts, group, topic, site)))
         };
-        let (copied, named) = (facts.ever_copied(), facts.named_records());
+        let (copied, named) = (facts.ever_copied(), Reports::all(facts).records());
         let is_unsent = |id: &RecordId| {
             let record = &facts.records[*id];
             let is_moved = facts.topics[&record.topic].producers_at == asked.flow.target;
-            let is_excused =
-                record.is_optional || record.may_vanish || record.is_private || record.topic.is_compacted();
+            let is_excused = record.is_optional()
+                || record.can_vanish()
+                || record.is_private
+                || record.topic.is_compacted();
             record.log.site == asked.flow.source
                 && record.fate == Fate::Acknowledged
                 && is_moved
@@ -76,14 +80,6 @@ impl BeforeMove {
             rereads: facts.readers.keys().map(at_home).collect(),
             unsent,
         }
-    }
-
-    /// Strait cannot count the records of topics that are `hidden` at the flow's source, unless it knows them from an earlier copy.
-    pub(crate) fn without_unseen(mut self, facts: &Facts, hidden: &[Topic]) -> Self {
-        let is_unseen =
-            |topic: Topic| hidden.contains(&topic) && !facts.has_log(self.asked.flow.target, topic);
-        self.unsent.retain(|id| !is_unseen(facts.records[*id].topic));
-        self
     }
 
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
@@ -118,8 +114,10 @@ impl BeforeMove {
             )
         });
         let is_done = report.operation.state == "done";
+        let is_planned = matches!(self.asked.operation, Operation::Promote | Operation::Failback);
         let figures = [
             gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
+            (has_passed && is_planned).then(|| check_destination(facts, self.asked)).flatten(),
             self.unsent_count(facts, report),
             self.reread_count(facts, report),
             report.findings.partitions.iter().find_map(|account| self.wrong_account(facts, report, account)),
@@ -136,18 +134,8 @@ impl BeforeMove {
             return Some(failure);
         }
         // A late batch may have brought some of them since, and a ledger may have named others.
-        let (copied, named) = (facts.ever_copied(), facts.named_records());
-        let is_uncounted = |topic: Topic| {
-            let names_it = |note: &String| {
-                note.starts_with("Strait has not counted the unsent records")
-                    && note.contains(&topic.to_string())
-            };
-            facts.topics[&topic].is_deselected && report.findings.gaps.iter().any(names_it)
-        };
-        let is_left_out = |id: &&RecordId| {
-            !copied.contains(id) && !named.contains(id) && !is_uncounted(facts.records[**id].topic)
-        };
-        let counted = self.unsent.iter().filter(is_left_out).count();
+        let (copied, named) = (facts.ever_copied(), Reports::all(facts).records());
+        let counted = self.unsent.iter().filter(|id| !copied.contains(id) && !named.contains(id)).count();
         (counted > 0).then(|| {
             let detail = format!(
                 "the {} counts {reported} unsent records, and leaves out {counted}; it ended as {}",
@@ -190,7 +178,7 @@ impl BeforeMove {
         let entries = &facts.logs.get(&log).filter(|_| is_forward && !log.is_of(Topic::Prices))?.entries;
         // A failover can only speak of the earlier topic if its source was lost before anybody could see the new one.
         let was_deleted = facts.has(Circumstance::DeletedTopic)
-            && facts.ever_in(&log).any(|id| facts.records[id].is_optional);
+            && facts.ever_in(&log).any(|id| facts.records[id].is_deleted);
         let is_unseen = |at: Duration| !facts.reachable.has_synced(at);
         if self.asked.operation == Operation::Failover
             && was_deleted
@@ -222,14 +210,14 @@ impl BeforeMove {
             let (id, offset) = (entry.record?, entry.offset);
             let record = &facts.records[id];
             let is_listed = account.not_copied.iter().any(|(first, last)| (*first..=*last).contains(&offset));
-            let is_excused = record.is_optional
-                || record.may_vanish
+            let is_excused = record.is_optional()
+                || record.can_vanish()
                 || record.is_private
                 || record.log != log
                 || is_listed;
             let is_missing = offset < account.copied_until && !copied.contains(&id) && !is_excused;
             // The opposite flow of a two-way pair brings the records of a deleted topic back at any time.
-            let has_come_back = was_deleted && record.is_optional && facts.has(Circumstance::TwoWay);
+            let has_come_back = record.is_deleted && facts.has(Circumstance::TwoWay);
             let is_beyond =
                 account.end_offset.is_some_and(|end| offset >= end) && record.log == log && !has_come_back;
             (is_missing.then_some("was never copied"))
@@ -283,12 +271,9 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     });
     let is_just_recreated = facts.has(DeletedTopic)
         && facts.topics.values().any(|topic| topic.changed_at.is_some_and(|at| !facts.calm.has_synced(at)));
-    // After each of these, a refusal or an incomplete result can be the truth.
-    let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
-        .into_iter()
-        .any(|one| facts.has(one))
-        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets);
-    is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
+    let may_be_shifted = (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets);
+    let is_calm = facts.calm.has_lasted(READY_TIME, facts.now);
+    is_whole && is_due && asked.only.is_none() && !may_be_shifted && is_calm && are_logs_right(facts)
 }
 
 /// Whether the history has a cause for each reason that keeps a move from passing.

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::LogId;
+use super::excuses::of_reused_offset;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Symptom};
 use crate::history::{Pair, Topic};
-
-/// A report says this if the source had more offsets than the failover has skipped.
-pub(super) const SHORT_JUMP: &str = "did not advance the target's offsets far enough";
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let mut routes = routes(facts);
@@ -34,7 +31,6 @@ fn is_reported(facts: &Facts, route: &Route<'_>) -> bool {
 }
 
 fn shifted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
-    // Of the copies that fill a hole, the last one is the record itself.
     let offsets = |log| -> Option<BTreeMap<_, _>> {
         Some(
             facts
@@ -49,7 +45,7 @@ fn shifted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
     let (from, to) = (offsets(&route.from)?, offsets(&route.to)?);
     let (record, offset) = from.into_iter().find(|(record, offset)| {
         let written = &facts.records[*record];
-        !written.may_repeat && !written.is_optional && to.get(record).is_some_and(|other| other != offset)
+        !written.may_repeat && !written.is_optional() && to.get(record).is_some_and(|other| other != offset)
     })?;
     let detail = format!(
         "record {record} has the offset {offset} in {}, and {} in {}",
@@ -63,20 +59,16 @@ fn reused(facts: &Facts) -> Option<Failure> {
     if !facts.setup.flows.iter().all(|flow| flow.keeps_offsets()) || facts.has(Circumstance::StrayWrite) {
         return None;
     }
-    // No jump can cover a burst that nobody has seen. The reverse must then say that it was too short.
-    let is_reported = |log: &LogId| {
-        let name = format!(" {}-{} (", log.name, log.partition);
-        facts
-            .notes
-            .iter()
-            .any(|gap| gap.contains(SHORT_JUMP) && (gap.contains(&name) || gap.ends_with(" more")))
-    };
     let mut highest = BTreeMap::new();
     // A gateway can hold a record back while a later one passes through another instance.
     let mut records = Vec::from_iter(facts.records.iter().enumerate());
     records.sort_by_key(|(_, record)| record.at);
     for (id, record) in records {
-        if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
+        if record.fate != Fate::Acknowledged
+            || record.is_optional()
+            || record.can_vanish()
+            || !record.lost_at.is_empty()
+        {
             continue;
         }
         let earlier: &mut usize = highest.entry((record.topic, record.log.partition)).or_insert(id);
@@ -84,7 +76,7 @@ fn reused(facts: &Facts) -> Option<Failure> {
         if facts.records[*earlier].offset < record.offset || facts.without_equal_offsets.contains(&way) {
             *earlier = id;
         } else if facts.records[*earlier].log.site != record.log.site
-            && (facts.records[*earlier].was_measurable || !is_reported(&facts.records[*earlier].log))
+            && of_reused_offset(facts, &facts.records[*earlier]).is_none()
         {
             let detail = format!("{} does not follow {}", facts.describe(id), facts.describe(*earlier));
             return Some(Failure::new(Symptom::OffsetReused, detail));

@@ -25,27 +25,23 @@ fn wrong_side(facts: &Facts, sets: &[Protection], flow: Pair) -> Option<String> 
     if facts.setup.flows.iter().any(|flow| flow.pair.source != Site::East) {
         return None;
     }
-    facts
-        .topics
-        .iter()
-        .filter(|(topic, state)| state.changed_at.is_some() && !facts.is_awaited(**topic, flow))
-        .find_map(|(topic, state)| {
-            let mut of_flow = sets.iter().filter(|set| set.pair() == flow);
-            let named = of_flow
-                .clone()
-                .find(|set| set.topics.as_ref().is_some_and(|names| names.contains(&topic.to_string())));
-            let shown =
-                named.or_else(|| of_flow.find(|set| set.topics.is_none())).and_then(|set| set.producers_at);
-            // A worker does not see which topics the others copy.
-            let may_not_know =
-                shown.is_none() && facts.has(Circumstance::SeveralDaemons) && facts.has(Circumstance::Graph);
-            (shown != Some(state.producers_at) && !may_not_know).then(|| {
-                format!(
-                    "{flow} has the producers of {topic} at {shown:?}, and they work at {}",
-                    state.producers_at
-                )
-            })
+    facts.topics.iter().filter(|(_, state)| state.changed_at.is_some()).find_map(|(topic, state)| {
+        let mut of_flow = sets.iter().filter(|set| set.pair() == flow);
+        let named = of_flow
+            .clone()
+            .find(|set| set.topics.as_ref().is_some_and(|names| names.contains(&topic.to_string())));
+        let shown =
+            named.or_else(|| of_flow.find(|set| set.topics.is_none())).and_then(|set| set.producers_at);
+        // A worker does not see which topics the others copy.
+        let may_not_know =
+            shown.is_none() && facts.has(Circumstance::SeveralDaemons) && facts.has(Circumstance::Graph);
+        (shown != Some(state.producers_at) && !may_not_know).then(|| {
+            format!(
+                "{flow} has the producers of {topic} at {shown:?}, and they work at {}",
+                state.producers_at
+            )
         })
+    })
 }
 
 /// A topic has one active cluster, whichever flow from its home is asked.
@@ -57,7 +53,7 @@ fn wrong_active_cluster(facts: &Facts) -> Option<String> {
     facts.status.active_topics.iter().find_map(|(flow, topic, active)| {
         let state = &facts.topics[topic];
         let (named, actual) = ((active.cluster, active.groups_cluster), (Some(state.producers_at), state.consumers_at));
-        (state.changed_at.is_some() && !facts.is_awaited(*topic, *flow) && named != actual).then(|| {
+        (state.changed_at.is_some() && named != actual).then(|| {
             format!("{flow} sends the producers and consumers of {topic} to {named:?}, and they work at {actual:?}")
         })
     })

@@ -1,40 +1,99 @@
-//! Each acknowledged record is at every cluster that should have it, once and in order, or Strait has named it as lost.
+//! Each acknowledged record is at every cluster that should have it, once and in order, or a person has accepted Strait's report of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::reports::Reports;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
-use crate::history::{Flow, Naming, Pair, Site, Topic};
+use crate::history::{Flow, Naming, Topic};
 
 /// More copies of a record than crashes can explain.
 const MOST_COPIES: usize = 12;
-/// A write that keeps failing is retried at this interval.
-const RETRY_SECONDS: u64 = 5;
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
-    let named = facts.named_records();
-    let mut failures = Vec::from_iter(routes(facts).iter().find_map(|route| lacking(facts, route, &named)));
-    for (id, log) in &facts.logs {
-        let found = [
-            doubled(facts, id, &named),
+    let reports = Reports::accepted(facts);
+    let mut failures =
+        Vec::from_iter(routes(facts).iter().flat_map(|route| differences(facts, route, &reports)));
+    failures.extend(facts.logs.keys().flat_map(|id| wrong_contents(facts, id, &reports)));
+    failures.extend(
+        [vanished(facts, &reports, |_| true), returned_topic(facts), false_loss(facts)].into_iter().flatten(),
+    );
+    let mut symptoms = BTreeSet::new();
+    failures.retain(|failure| symptoms.insert(failure.symptom));
+    failures
+}
+
+/// Everything that is wrong with the copy at the end of a route.
+pub(super) fn wrong_copies(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Vec<Failure> {
+    let lost = vanished(facts, reports, |log| *log == route.from);
+    differences(facts, route, reports).chain(wrong_contents(facts, &route.to, reports)).chain(lost).collect()
+}
+
+fn differences(
+    facts: &Facts,
+    route: &Route<'_>,
+    reports: &Reports<'_>,
+) -> impl Iterator<Item = Failure> + use<> {
+    [lacking(facts, route, reports), surplus(facts, route, reports)].into_iter().flatten()
+}
+
+fn wrong_contents(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> impl Iterator<Item = Failure> + use<> {
+    let found = facts.logs.get(id).map(|log| {
+        [
+            doubled(facts, id, reports),
             uncommitted_copy(facts, id, log),
-            reordered(facts, id, log, &named),
+            reordered(facts, id, log, reports),
             unwanted(facts, id, log),
-            old_value(facts, id, log),
-        ];
-        failures.extend(found.into_iter().flatten());
+            stray(facts, id, log, reports),
+            old_value(facts, id, log, reports),
+        ]
+    });
+    found.into_iter().flatten().flatten()
+}
+
+/// The copy has records that its source has lost, or that belong to an earlier topic of that name.
+fn surplus(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Option<Failure> {
+    // Strait waits for a person to accept a cluster with a new id, which stands for all that the old one had.
+    let to = facts.logs.get(&route.to).filter(|_| !facts.rebuilt.contains(&route.from.site))?;
+    let from = &facts.logs[&route.from];
+    let mut candidates = Vec::from_iter(to.records().filter(|id| {
+        let record = &facts.records[*id];
+        let has_expired = !record.deleted_at.is_empty() || record.not_expected_at.contains(&route.to.site);
+        record.lost_at.contains(&route.from.site) && record.log.site != route.to.site && !has_expired
+    }));
+    if candidates.is_empty() {
+        return None;
     }
-    failures
-        .extend(vanished(facts, &named).into_iter().chain(returned_topic(facts)).chain(false_loss(facts)));
-    failures
+    let gone = &BTreeSet::from_iter(facts.ever_in(&route.from)) - &from.records().collect();
+    candidates.retain(|id| gone.contains(id) && !reports.name(*id) && !facts.records[*id].is_optional());
+    if route.from.is_of(Topic::Prices) {
+        let (values, at_source) = (last_by_key(facts, Some(to)), last_by_key(facts, Some(from)));
+        candidates.retain(|id| {
+            let record = &facts.records[*id];
+            let is_replaced =
+                at_source.get(&record.key) > Some(id) || was_deleted_later(facts, &route.from, *id);
+            values[&record.key] == *id && !record.is_tombstone && !is_replaced
+        });
+    }
+    let first = facts.describe(*candidates.first()?);
+    let detail = format!(
+        "{} has {} records that {} has lost, beginning with {first}",
+        route.to,
+        candidates.len(),
+        route.from
+    );
+    Some(Failure::new(Symptom::SurplusRecord, detail))
 }
 
 /// Consumers with `read_uncommitted` get the records of aborted and open transactions too, so none of these may be a copy. A gateway's
 /// producer can write one record to both clusters.
 fn uncommitted_copy(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
     let mut records = log.uncommitted.iter().filter_map(|entry| entry.record);
-    let copy = records
-        .find(|record| facts.records[*record].log.site != id.site && facts.setup.gateways.is_none())?;
+    let was_sent_there = |record: &RecordId| {
+        let mut arrivals = facts.gateways.sends.get(record).into_iter().flat_map(|sent| &sent.arrivals);
+        facts.records[*record].log.site == id.site || arrivals.any(|arrival| arrival.site == id.site)
+    };
+    let copy = records.find(|record| !was_sent_there(record))?;
     Some(Failure::new(
         Symptom::DoubledRecord,
         format!("{id} has an uncommitted copy of {}", facts.describe(copy)),
@@ -47,10 +106,10 @@ fn last_by_key(facts: &Facts, log: Option<&Log>) -> BTreeMap<u8, RecordId> {
 }
 
 /// The records that the route has yet to bring.
-pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordId>) -> Vec<RecordId> {
+pub(super) fn missing(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Vec<RecordId> {
     let (from, to) = (&facts.logs[&route.from], facts.logs.get(&route.to));
     let mut absent: Vec<RecordId> = if route.from.is_of(Topic::Prices) {
-        missing_last_values(facts, route, from, to)
+        missing_last_values(facts, route, (from, to), reports)
     } else {
         let present: BTreeSet<RecordId> = to.into_iter().flat_map(Log::records).collect();
         from.records().filter(|id| !present.contains(id)).collect()
@@ -61,21 +120,15 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
         // at offsets that the flow has rightly passed.
         let has_come_back = record.deleted_at.contains(&route.from.site)
             && (facts.has(Circumstance::Damage) || facts.has_restarted_broker);
-        let is_excused = record.is_optional
-            || record.not_expected_at.contains(&route.to.site)
-            || named.contains(id)
-            || has_come_back
-            || facts.is_awaited(record.topic, route.pair())
-            || record.log == route.to && was_recreated(facts, &route.to);
-        record.fate == Fate::Acknowledged && !is_excused && !is_filtered(facts, route, record)
+        let is_wanted = !record.not_expected_at.contains(&route.to.site)
+            && !has_come_back
+            && !is_filtered(facts, route, record);
+        record.fate == Fate::Acknowledged
+            && is_wanted
+            && !record.is_optional()
+            && !reports.explain_absence(route, *id)
     });
     absent
-}
-
-/// Whether Strait has reported that applications created this log again. It takes that for intended, and does not restore the earlier records.
-fn was_recreated(facts: &Facts, log: &LogId) -> bool {
-    facts.has(Circumstance::TwoWay)
-        && facts.named.iter().any(|named| named.log == *log && named.reason.as_deref() == Some("recreated"))
 }
 
 /// Whether a filter keeps the record from the route's end. That may be the filter of another flow, if that flow has brought the record's
@@ -94,7 +147,12 @@ fn is_filtered(facts: &Facts, route: &Route<'_>, record: &Written) -> bool {
     record.is_private && facts.setup.flows.iter().any(drops)
 }
 
-fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<&Log>) -> Vec<RecordId> {
+fn missing_last_values(
+    facts: &Facts,
+    route: &Route<'_>,
+    (from, to): (&Log, Option<&Log>),
+    reports: &Reports<'_>,
+) -> Vec<RecordId> {
     // The cleaner removes a tombstone after a day, and the key must stay deleted. But the flow may never have seen one that damage
     // has removed.
     let was_cleaned =
@@ -103,15 +161,12 @@ fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<
     let mut last: BTreeMap<u8, RecordId> = tombstones.map(|id| (facts.records[id].key, id)).collect();
     last.extend(last_by_key(facts, Some(from)));
     let copied = last_by_key(facts, to);
-    let is_stray = |id: RecordId| facts.records[id].is_optional && facts.records[id].log == route.to;
+    let is_stray = |id: RecordId| facts.records[id].is_optional() && facts.records[id].log == route.to;
     let is_missing = |&(key, id): &(u8, RecordId)| match copied.get(&key) {
         // A stray write may have replaced the copy, and the cleaner may have removed that copy since.
         Some(copy) if is_stray(*copy) && facts.ever_in(&route.to).any(|seen| seen == id) => false,
-        Some(copy) => {
-            facts.records[*copy].age_rank() < facts.records[id].age_rank()
-                && !(has_no_order(facts, &route.to, (*copy, id))
-                    && facts.ever_in(&route.to).any(|seen| seen == id))
-        }
+        Some(copy) if facts.records[id].is_tombstone && reports.name_in(&route.to, *copy) => false,
+        Some(copy) => facts.records[*copy].age_rank() < facts.records[id].age_rank(),
         None => !facts.records[id].is_tombstone && !was_deleted_later(facts, &route.to, id),
     };
     last.into_iter().filter(is_missing).map(|(_, id)| id).collect()
@@ -123,8 +178,8 @@ fn was_deleted_later(facts: &Facts, log: &LogId, id: RecordId) -> bool {
     others.any(|other| other.is_tombstone && other.key == record.key && other.age_rank() > record.age_rank())
 }
 
-pub(super) fn lacking(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordId>) -> Option<Failure> {
-    let missing = missing(facts, route, named);
+pub(super) fn lacking(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Option<Failure> {
+    let missing = missing(facts, route, reports);
     let first = facts.describe(*missing.first()?);
     let detail = format!(
         "{} lacks {} of the records of {}, beginning with {first}",
@@ -135,31 +190,33 @@ pub(super) fn lacking(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
     Some(Failure::new(Symptom::MissingRecord, detail))
 }
 
-/// The records that were acknowledged, have never been copied, and are in no log any more.
-fn vanished(facts: &Facts, named: &BTreeSet<RecordId>) -> Option<Failure> {
-    let mut accounted = facts.ever_copied();
-    accounted.extend(facts.logs.values().flat_map(Log::records).chain(named.iter().copied()));
-    let mut records = facts.records.iter().enumerate();
-    let (id, _) = records.find(|(id, record)| {
+/// The records of these logs that were acknowledged, have never been copied, and are in no log any more.
+fn vanished(facts: &Facts, reports: &Reports<'_>, is_meant: impl Fn(&LogId) -> bool) -> Option<Failure> {
+    let is_due = |id: &RecordId| {
+        let record = &facts.records[*id];
         let is_excused =
-            record.is_optional || record.may_vanish || record.is_private || record.topic.is_compacted();
-        record.fate == Fate::Acknowledged && !is_excused && !accounted.contains(id)
-    })?;
+            record.is_optional() || record.can_vanish() || record.is_private || record.topic.is_compacted();
+        !record.destroyed_at.is_empty()
+            && record.fate == Fate::Acknowledged
+            && !is_excused
+            && is_meant(&record.log)
+    };
+    let mut due = (0..facts.records.len()).filter(is_due).filter(|id| !reports.name(*id)).peekable();
+    due.peek()?;
+    let mut accounted = facts.ever_copied();
+    accounted.extend(facts.logs.values().flat_map(Log::records));
+    let first = facts.describe(due.find(|id| !accounted.contains(id))?);
     Some(Failure::new(
         Symptom::UnnamedLoss,
-        format!("{} was never copied, and no ledger or report names it", facts.describe(id)),
+        format!("{first} was never copied, and nobody has accepted a report of it"),
     ))
 }
 
 /// A flow that rests during a move loses nothing when its source deletes the copies of the target's own records.
 fn false_loss(facts: &Facts) -> Option<Failure> {
-    use Circumstance::{Damage, DeletedTopic, StrayWrite, TwoWay};
-    // After these, Strait may be unable to tell who had written the deleted offsets.
-    let is_known = ![Damage, DeletedTopic, StrayWrite, TwoWay].into_iter().any(|one| facts.has(one));
     let mut gaps = facts.named.iter().filter(|named| {
         let has_rested = facts.moved.contains(&named.flow) || facts.moved.contains(&named.flow.reversed());
-        is_known
-            && has_rested
+        has_rested
             && named.reason.as_deref() == Some("retention_gap")
             && !facts.hastily_deleted.contains(&named.log)
     });
@@ -176,72 +233,20 @@ fn false_loss(facts: &Facts) -> Option<Failure> {
     })
 }
 
-/// With equal offsets, Strait fills the holes of a compacted topic with copies of the next record.
-fn may_have_copies(facts: &Facts, log: &LogId) -> bool {
-    log.is_of(Topic::Prices) && facts.has(Circumstance::SameOffsets)
+/// Whether the operator has asked for this record again, or has chosen a delivery that repeats records on the way to this log.
+fn is_repeat_requested(facts: &Facts, log: &LogId, record: &Written) -> bool {
+    let mut behind = facts.anonymous_flows.iter().map(|flow| facts.setup.sites_behind(*flow));
+    record.may_repeat || *log != record.log && behind.any(|sites| sites.contains(&log.site))
 }
 
-/// Whether Strait has said that records of this log's topic may be repeated, at its cluster or on the way there.
-fn is_repeat_announced(facts: &Facts, log: &LogId, origin: &LogId) -> bool {
-    let is_of_topic = |other: &LogId| Topic::named(&other.name) == Topic::named(&log.name);
-    let has_restarted = facts.named.iter().any(|named| {
-        is_of_topic(&named.log)
-            && named
-                .reason
-                .as_deref()
-                .is_some_and(|reason| ["recreated", "truncated", "diverged"].contains(&reason))
+pub(super) fn doubled(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> Option<Failure> {
+    let mut is_seen = vec![false; facts.records.len()];
+    let mut repeats = Vec::from_iter(facts.logs.get(id)?.records());
+    repeats.retain(|record| {
+        std::mem::replace(&mut is_seen[*record], true)
+            && !is_repeat_requested(facts, id, &facts.records[*record])
+            && !reports.explain_repeat(id, *record)
     });
-    let feeds_log = |site: &Site| *site == log.site || facts.has(Circumstance::Graph);
-    let is_reported = facts.logs.keys().any(|refilled| {
-        is_of_topic(refilled)
-            && refilled.partition == log.partition
-            && feeds_log(&refilled.site)
-            && facts.notes.iter().any(|gap| {
-                gap.contains(&format!("written to {} before the refill began", refilled.site))
-                    && gap.contains(&format!(" {}-{} (", refilled.name, refilled.partition))
-            })
-    });
-    has_restarted || is_reported || log != origin && facts.may_repeat_at.iter().any(feeds_log)
-}
-
-/// A flow from a rebuilt cluster begins again, and cannot recognize the copies that its target has deleted. That target passes them on to `site`.
-fn has_expired_on_the_way(facts: &Facts, written: &Written, site: Site) -> bool {
-    let pairs = || facts.setup.flows.iter().map(|flow| flow.pair);
-    pairs().any(|first| {
-        facts.rebuilt.contains(&first.source)
-            && written.destroyed_at.contains(&first.source)
-            && written.deleted_at.contains(&first.target)
-            && site != first.source
-            && pairs().any(|next| next == Pair { source: first.target, target: site })
-    })
-}
-
-/// Whether a report has warned of late batches for a cluster that has got this record twice.
-fn has_arrived_late(facts: &Facts, record: RecordId) -> bool {
-    let is_warned_of = |log: &&LogId| {
-        let warning = format!("unanswered batches. If one reaches {} after the move", log.site);
-        facts.notes.iter().any(|note| note.contains(&warning))
-    };
-    facts
-        .logs
-        .keys()
-        .filter(is_warned_of)
-        .any(|log| facts.ever_in(log).filter(|id| *id == record).count() > 1)
-}
-
-pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
-    let mut seen = BTreeSet::new();
-    let repeats = facts.logs.get(id)?.records().filter(|record| !seen.insert(*record));
-    let repeats: Vec<RecordId> = repeats
-        .filter(|record| {
-            let written = &facts.records[*record];
-            let is_excused = written.may_repeat
-                || may_have_copies(facts, id)
-                || has_expired_on_the_way(facts, written, id.site)
-                || named.contains(record) && id.site != written.log.site;
-            !is_excused && !is_repeat_announced(facts, id, &written.log) && !has_arrived_late(facts, *record)
-        })
-        .collect();
     let first = facts.describe(*repeats.first()?);
     Some(Failure::new(
         Symptom::DoubledRecord,
@@ -249,11 +254,14 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> 
     ))
 }
 
-fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -> Option<Failure> {
-    let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
-    for record in log.records().filter(|record| seen.insert(*record) && !named.contains(record)) {
+fn reordered(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<Failure> {
+    let (mut is_seen, mut newest) = (vec![false; facts.records.len()], BTreeMap::new());
+    for record in log
+        .records()
+        .filter(|record| !std::mem::replace(&mut is_seen[*record], true) && !reports.name(*record))
+    {
         let written = &facts.records[record];
-        if written.may_repeat || written.is_optional || written.not_expected_at.contains(&id.site) {
+        if written.may_repeat || written.is_optional() || written.not_expected_at.contains(&id.site) {
             continue;
         }
         // The response to a repeated batch has no offset. The checks of gateways judge the order of such a record.
@@ -262,7 +270,6 @@ fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -
         }
         if let Some(later) = newest.insert((&written.log, written.stay), record)
             && facts.records[later].offset > written.offset
-            && !is_repeat_announced(facts, id, &written.log)
         {
             return Some(Failure::new(
                 Symptom::ReorderedRecord,
@@ -271,6 +278,13 @@ fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -
         }
     }
     None
+}
+
+fn stray(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<Failure> {
+    let is_stray =
+        |record: &RecordId| facts.records[*record].is_at_standby && facts.records[*record].log == *id;
+    let first = facts.describe(log.records().filter(is_stray).find(|record| !reports.name_in(id, *record))?);
+    Some(Failure::new(Symptom::StrayRecord, format!("{id} has {first} of another producer")))
 }
 
 /// Records that should be nowhere, or not in this form.
@@ -294,33 +308,20 @@ fn unwanted(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
     }
 }
 
-fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
-    let last = last_by_key(facts, Some(log).filter(|_| id.is_of(Topic::Prices)));
+fn old_value(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<Failure> {
+    if !id.is_of(Topic::Prices) {
+        return None;
+    }
+    let last = last_by_key(facts, Some(log));
     facts.ever_in(id).find_map(|newer| {
         let record = &facts.records[newer];
-        let older = *last.get(&record.key)?;
-        // If the active cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
-        let is_withdrawn = || {
-            record.destroyed_at.contains(&record.log.site)
-                && facts.named.iter().any(|named| {
-                    (named.flow.target, named.reason.as_deref()) == (id.site, Some("diverged"))
-                        && facts
-                            .ever_at(&named.log, named.first_offset..=named.last_offset)
-                            .any(|lost| lost == newer)
-                })
-        };
-        let may_be_lost =
-            record.may_vanish && (!log.records().any(|present| present == newer) || is_withdrawn());
-        let is_excused = record.is_optional
-            || may_be_lost
-            || record.not_expected_at.contains(&id.site)
-            || facts.records[older].is_optional
-            || has_no_order(facts, id, (older, newer))
-            || follows_rebuilt_cluster(facts, id, (older, newer));
-        (facts.records[older].age_rank() < record.age_rank()
-            && !is_excused
-            && !has_arrived_late(facts, older))
-        .then(|| {
+        let older =
+            *last.get(&record.key).filter(|older| facts.records[**older].age_rank() < record.age_rank())?;
+        // If its own cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
+        let is_withdrawn = record.lost_at.contains(&record.log.site) && reports.name(newer);
+        let is_lost = record.destroyed_at.contains(&id.site) && log.records().all(|present| present != newer);
+        let is_right = is_lost || is_withdrawn || record.not_expected_at.contains(&id.site);
+        (!is_right && !record.is_optional() && !facts.records[older].is_optional()).then(|| {
             let detail = format!(
                 "{id} ends with {}, although it has had the newer {}",
                 facts.describe(older),
@@ -331,37 +332,14 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
     })
 }
 
-/// A cluster that lost its log no longer orders its earlier records before its later ones, and unsent records have no order with those
-/// of the next cluster. If two flows write to a log, one of them can bring such an earlier record after the other has brought a later one.
-fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
-    let mut counted = facts.named.iter().filter(|named| named.reason.is_none());
-    let mut is_unsent = || {
-        counted.any(|named| {
-            facts.ever_at(&named.log, named.first_offset..=named.last_offset).any(|id| id == older)
-        })
-    };
-    let (older, newer) = (&facts.records[older], &facts.records[newer]);
-    let writes_to_log = |flow: &&Flow| flow.pair.target == log.site && flow.naming == Naming::Identity;
-    older.stay < newer.stay
-        && facts.setup.flows.iter().filter(writes_to_log).count() > 1
-        && (older.destroyed_at.contains(&older.log.site) || is_unsent())
-}
-
-/// Clients have failed over from the cluster of the `log` to a rebuilt one, to which a third cluster had returned the older value, and
-/// which has never had the newer one. The cluster that they have left gets the value with which they work.
-fn follows_rebuilt_cluster(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
-    let home = &facts.records[older].log;
-    let mut third_logs = facts.logs.keys().filter(|other| ![log.site, home.site].contains(&other.site));
-    third_logs.any(|third| facts.ever_in(third).any(|record| record == older))
-        && facts.failovers_to_rebuilt.contains(&Pair { source: log.site, target: home.site })
-        && facts.ever_in(home).all(|record| record != newer)
-}
-
 fn returned_topic(facts: &Facts) -> Option<Failure> {
-    // A two-way flow copies the peer's topic of the same name, and a restore brings back whatever it has.
-    let may_return =
-        facts.has(Circumstance::TwoWay) || facts.has(Circumstance::Damage) || facts.has(Circumstance::Graph);
-    facts.topics.iter().filter(|(_, topic)| !may_return && !topic.is_deselected).find_map(|(name, topic)| {
+    // A flow that the operator has configured into the active cluster creates its remote topics there.
+    let is_remote_topic = |log: &LogId| {
+        let is_fed =
+            |route: &Route<'_>| route.pair() == route.flow.pair && !facts.moved.contains(&route.flow.pair);
+        routes(facts).iter().any(|route| route.to == *log && is_fed(route))
+    };
+    facts.topics.iter().find_map(|(name, topic)| {
         let (deleted_at, _) = topic.deleted?;
         // Strait never deletes the last copy, but it must say that applications will find one.
         let is_named = |log: &LogId| {
@@ -373,7 +351,9 @@ fn returned_topic(facts: &Facts) -> Option<Failure> {
             name: written_name(facts, site, *name),
             partition: 0,
         });
-        let log = logs.into_iter().find(|log| facts.logs.contains_key(log) && !is_named(log))?;
+        let log = logs
+            .into_iter()
+            .find(|log| facts.logs.contains_key(log) && !is_named(log) && !is_remote_topic(log))?;
         Some(Failure::new(
             Symptom::DeletedTopicReturned,
             format!("applications deleted {name} at {deleted_at}, and now find {log}"),
@@ -381,27 +361,13 @@ fn returned_topic(facts: &Facts) -> Option<Failure> {
     })
 }
 
-/// A flow without a producer id cannot tell that a refused batch was appended, so each retry adds a copy. The next flow passes them on.
-fn blind_retries(facts: &Facts, log: &LogId) -> usize {
-    let flows = &facts.setup.flows;
-    let feeds_log = |site| {
-        site == log.site || flows.iter().any(|next| (next.pair.source, next.pair.target) == (site, log.site))
-    };
-    let blind = facts.anonymous_flows.iter().filter(|flow| feeds_log(flow.target));
-    let seconds: u64 = blind.filter_map(|flow| facts.unacknowledged_seconds.get(&flow.target)).sum();
-    (seconds / RETRY_SECONDS) as usize
-}
-
 pub(super) fn endless_repeats(facts: &Facts) -> Option<Failure> {
-    facts.logs.iter().filter(|(id, _)| !may_have_copies(facts, id)).find_map(|(id, log)| {
-        let mut copies = vec![0; facts.records.len()];
-        log.entries
-            .iter()
-            .chain(&log.uncommitted)
-            .filter_map(|entry| entry.record)
-            .for_each(|record| copies[record] += 1);
-        let most = MOST_COPIES + blind_retries(facts, id);
-        let (record, count) = copies.into_iter().enumerate().find(|(_, count)| *count > most)?;
+    facts.logs.iter().find_map(|(id, log)| {
+        let (mut copies, refused_until) = (vec![0; facts.records.len()], facts.refused_until.get(id));
+        let entries =
+            log.entries.iter().chain(&log.uncommitted).filter(|entry| Some(&entry.offset) > refused_until);
+        entries.filter_map(|entry| entry.record).for_each(|record| copies[record] += 1);
+        let (record, count) = copies.into_iter().enumerate().find(|(_, count)| *count > MOST_COPIES)?;
         let kind = if log.uncommitted.len() > log.entries.len() { "mostly aborted copies" } else { "copies" };
         Some(Failure::new(
             Symptom::EndlessRepeats,

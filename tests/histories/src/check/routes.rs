@@ -49,6 +49,14 @@ pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
     routes
 }
 
+/// The first partition of each topic from which a flow that is its target's only feed copies now, with that of the remote topic.
+pub(crate) fn copied_topics(facts: &Facts) -> Vec<(LogId, LogId)> {
+    let is_copied = |route: &Route<'_>| {
+        facts.setup.is_only_feed(route.pair()) && route.from.partition == 0 && facts.moved.is_empty()
+    };
+    routes(facts).into_iter().filter(is_copied).map(|route| (route.from, route.to)).collect()
+}
+
 /// Whether a move between these clusters concerns the topic. A flow that closes a ring does not copy a topic whose name shows that
 /// it came from the flow's target.
 pub(crate) fn carries(facts: &Facts, pair: Pair, topic: Topic) -> bool {

@@ -54,6 +54,12 @@ const KINDS: &[(u32, u32, Kind)] = &[
     (25, 5, Drawer::change_topic),
     (60, 5, Drawer::change_acl),
     (15, 5, Drawer::write_elsewhere),
+    (20, 5, Drawer::delete_records),
+    (15, 3, Drawer::delete_group),
+    (15, 5, Drawer::write_at_standby),
+    (10, 4, Drawer::configure_standby),
+    (12, 4, Drawer::roll_back),
+    (18, 4, Drawer::delay_request),
 ];
 
 /// The drawer's guess at the last move.
@@ -106,6 +112,10 @@ impl History {
         } else if seed >= runbooks::FIRST_SEED {
             return runbooks::draw(seed, drawer.random, drawer.setup);
         }
+        drawer.setup.has_hook = drawer.chance(15);
+        drawer.setup.flows[0].needs_approval = drawer.chance(12);
+        drawer.setup.has_three_brokers = drawer.chance(25);
+        drawer.setup.expires_producers_soon = drawer.chance(50);
         let weigh = |&(percent, weight, kind): &(u32, u32, Kind)| {
             // Some kinds dominate a seed, so that they also follow each other.
             drawer.chance(percent).then(|| (weight * drawer.pick(&[1, 1, 3]), kind))
@@ -114,6 +124,7 @@ impl History {
         if drawer.setup.flows.iter().any(|flow| flow.follows_deletions) {
             kinds.push((8, Drawer::expire));
         }
+        kinds.extend(drawer.setup.has_three_brokers.then_some((14, Drawer::elect as Kind)));
         let prelude = drawer.prelude();
         let length = drawer.random.usize(5..=30).max(drawer.random.usize(5..=30));
         drawer.steps.push(Step::Wait { seconds: 3 });
@@ -180,6 +191,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
             starts_at_latest: random.u8(..25) == 0,
             follows_deletions: follows_deletions && delivery != Delivery::AtLeastOnce,
             takes_over: false,
+            needs_approval: false,
         }
     };
     let flows = pairs.iter().map(&mut flow).collect();
@@ -203,6 +215,8 @@ fn draw_setup(random: &mut Rng) -> Setup {
         missing_calls: (random.u8(..20) == 0 && authorizer == Authorizer::None).then_some(missing),
         allows_flush: random.clone().u8(..10) > 0,
         has_hook: false,
+        has_three_brokers: false,
+        expires_producers_soon: false,
     }
 }
 
@@ -237,9 +251,13 @@ impl Drawer {
             (2, Self::read),
             (3, Self::expire),
             (1, Self::change_topic),
+            (1, Self::delete_records),
         ];
         for _ in 0..weighted(&mut self.random, &[(2, 0), (2, 2), (1, 6)]) {
             weighted(&mut self.random, kinds)(self);
+        }
+        if self.chance(12) {
+            self.copy_with_another_tool();
         }
         std::mem::take(&mut self.steps)
     }
@@ -325,13 +343,62 @@ impl Drawer {
 
     fn change_topic(&mut self) {
         let topic = self.topic();
-        let config = self.pick(&[TopicConfig::TimestampLimit, TopicConfig::IndexInterval]);
+        let config =
+            self.pick(&[TopicConfig::TimestampLimit, TopicConfig::IndexInterval, TopicConfig::LongRetention]);
         let action = match self.random.u8(..3) {
             0 => Action::AddPartition(topic),
             1 => Action::DeleteTopic(topic),
             _ => Action::Configure(topic, config),
         };
         self.action(action);
+    }
+
+    fn delete_records(&mut self) {
+        let (site, topic) = (self.site(), self.topic());
+        self.fault(Fault::DeleteRecords(site, topic));
+    }
+
+    fn meddle(&mut self, meddling: Meddling) {
+        let flow = self.configured_flow();
+        self.fault(Fault::AtStandby(flow, meddling));
+    }
+
+    fn delete_group(&mut self) {
+        let (group, topic) = (self.pick(Group::VARIANTS), self.topic());
+        self.action(Action::Read { group, topic, count: 5, stays_seconds: 0 });
+        self.wait();
+        if self.random.bool() {
+            self.action(Action::DeleteGroup(group))
+        } else {
+            self.meddle(Meddling::DeleteGroup(group))
+        }
+    }
+
+    fn write_at_standby(&mut self) {
+        let Write { topic, count, .. } = self.draw_write();
+        let records =
+            self.pick(&[Records::Plain, Records::Plain, Records::Old, Records::Committed, Records::Aborted]);
+        self.meddle(Meddling::Write { topic, count: count.min(20), records });
+    }
+
+    fn configure_standby(&mut self) {
+        let (topic, config) =
+            (self.topic(), self.pick(&[TopicConfig::ShortRetention, TopicConfig::IndexInterval]));
+        self.meddle(Meddling::Configure(topic, config));
+    }
+
+    fn copy_with_another_tool(&mut self) {
+        let (topic, records) = (self.topic(), self.pick(&[Records::Plain, Records::Old, Records::Committed]));
+        self.action(Action::Write(Write { topic, count: 20, records, over_seconds: 0, at: None }));
+        let has_hole = self.chance(35);
+        self.meddle(Meddling::Copy { topic, has_hole });
+    }
+
+    /// The operator returns to another replicator for a while.
+    fn roll_back(&mut self) {
+        let signal = self.pick(&[Signal::Terminate, Signal::Terminate, Signal::Kill]);
+        (0..self.setup.daemons).for_each(|number| self.stop(Process::Daemon(number), signal, Disk::Whole));
+        self.copy_with_another_tool();
     }
 
     fn change_acl(&mut self) {
@@ -478,6 +545,34 @@ impl Drawer {
         };
         self.fault(fault);
         self.repairs.push(Step::Fault(Fault::Mend(site)));
+    }
+
+    fn delay_request(&mut self) {
+        let (site, seconds) = (self.flow().target, self.pick(&[40, 100, 200]));
+        self.fault(Fault::Delay { site, seconds });
+        let write =
+            Write { records: self.pick(&[Records::Plain, Records::Old, Records::Old]), ..self.draw_write() };
+        self.action(Action::Write(write));
+        if self.random.bool() {
+            self.steps.push(Step::Wait { seconds: 2 });
+            self.stop_daemon();
+        }
+    }
+
+    /// Leaders change, often while records are on their way. An unclean election also loses the ends of logs.
+    fn elect(&mut self) {
+        if self.random.bool() {
+            let write = Write { over_seconds: 4, ..self.draw_write() };
+            self.action(Action::Write(write));
+        }
+        let (site, failure) = (self.site(), Election::Failure(self.random.usize(..3)));
+        let election = self.pick(&[Election::Rotation, failure]);
+        self.fault(Fault::Elect(site, election));
+        let broker = Process::Broker(site);
+        if self.chance(20) && !self.stopped.contains(&broker) {
+            self.fault(Fault::Stop(broker, Signal::Kill));
+            self.fault(Fault::Start(broker, Disk::Shorter));
+        }
     }
 
     fn refuse(&mut self) {

@@ -143,6 +143,8 @@ pub(super) fn draw(seed: u64) -> History {
         missing_calls: None,
         allows_flush: true,
         has_hook: false,
+        has_three_brokers: false,
+        expires_producers_soon: false,
         registries: [].into(),
         catch_up: CatchUp::Never,
         certificates: None,

@@ -16,8 +16,8 @@ pub(crate) use setup::{
 };
 pub(crate) use shrink::shrink;
 pub(crate) use step::{
-    Action, Command, Disk, Edit, Fault, Group, MISTYPED_PATTERN, Move, Operation, Process, Records, Refusal,
-    Signal, Step, TopicCommand, TopicConfig, Unsent, Write,
+    Action, Command, Disk, Edit, Election, Fault, Group, MISTYPED_PATTERN, Meddling, Move, Operation,
+    Process, Records, Refusal, Signal, Step, TopicCommand, TopicConfig, Unsent, Write,
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

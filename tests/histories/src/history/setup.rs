@@ -157,6 +157,9 @@ pub(crate) struct Flow {
     /// Continues the copy of another replicator, from the offsets of [`FORMER_GROUP`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) takes_over: bool,
+    /// A second person must approve each operation. The daemons then need tokens.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) needs_approval: bool,
 }
 
 /// No default of `groups_exclude` matches this name.
@@ -180,6 +183,7 @@ impl Flow {
             follows_deletions: false,
             translates_schema_ids: false,
             takes_over: false,
+            needs_approval: false,
         }
     }
 
@@ -233,6 +237,9 @@ impl Flow {
         if self.takes_over {
             keys["import_offsets_from_group"] = json!(FORMER_GROUP);
         }
+        if self.needs_approval {
+            keys["operations_need_approval"] = json!(true);
+        }
         if self.follows_deletions {
             keys["follow_deletions_after_ms"] = json!(DELETION_DELAY_MS);
         }
@@ -281,9 +288,15 @@ pub(crate) struct Setup {
     /// Whether a topic may have `flush.messages`. Otherwise, a power loss can also take the last records of a state topic.
     #[serde(default)]
     pub(crate) allows_flush: bool,
-    /// Whether the simulated daemons call a hook. No seed draws it.
+    /// Whether the simulated daemons call a hook.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_hook: bool,
+    /// Whether the daemons see each cluster as three brokers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_three_brokers: bool,
+    /// Whether the brokers look for expired producers every few seconds, instead of every ten minutes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) expires_producers_soon: bool,
     /// The clusters that have a Schema Registry.
     #[serde(default)]
     pub(crate) registries: BTreeMap<Site, Dialect>,
@@ -308,6 +321,18 @@ pub(crate) enum CatchUp {
 impl Setup {
     pub(crate) fn gateway_instances(&self) -> usize {
         self.gateways.map_or(0, |gateways| gateways.instances)
+    }
+
+    pub(crate) fn needs_approval(&self) -> bool {
+        self.flows.iter().any(|flow| flow.needs_approval)
+    }
+
+    /// Whether this is the only flow to its target, and no flow leads back to east.
+    pub(crate) fn is_only_feed(&self, pair: Pair) -> bool {
+        let is_rival = |other: &Flow| {
+            other.pair.target == Site::East || other.pair.target == pair.target && other.pair != pair
+        };
+        self.flow(pair).is_some() && !self.flows.iter().any(is_rival)
     }
 
     pub(crate) fn sites(&self) -> BTreeSet<Site> {

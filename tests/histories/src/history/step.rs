@@ -172,7 +172,7 @@ pub(crate) enum Edit {
 pub(crate) enum Group {
     /// Uses the classic protocol.
     Billing,
-    /// Uses the consumer protocol.
+    /// Uses the consumer protocol, and reads with `read_uncommitted`.
     Search,
     /// Commits offsets without joining.
     Archive,
@@ -191,6 +191,7 @@ pub(crate) enum Action {
     AddPartition(Topic),
     DeleteTopic(Topic),
     Configure(Topic, TopicConfig),
+    DeleteGroup(Group),
     Grant(User, Topic),
     Revoke(User, Topic),
     /// Registers a schema at east that no record uses.
@@ -206,8 +207,10 @@ pub(crate) enum TopicConfig {
     TimestampLimit,
     /// Sets a config that changes nothing else.
     IndexInterval,
-    /// Keeps records for a year. No seed draws it.
+    /// Keeps records for a year.
     LongRetention,
+    /// Keeps records for a day.
+    ShortRetention,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -302,10 +305,50 @@ pub(crate) enum Fault {
         seconds: u64,
     },
     Mend(Site),
+    /// Holds the next request with records of applications, and whatever follows it on its connection. It arrives even if its daemon has died.
+    Delay {
+        site: Site,
+        seconds: u64,
+    },
+    /// Has an effect only in clusters of three brokers.
+    Elect(Site, Election),
     Refuse(Site, Refusal),
     /// Deletes all records of a topic, as a short retention does.
     Expire(Site, Topic),
+    /// Deletes the older half of a topic's records, as `kafka-delete-records.sh` does.
+    DeleteRecords(Site, Topic),
+    /// Has an effect only if this flow alone feeds its target, and clients have never moved.
+    AtStandby(Pair, Meddling),
     PassDays(u32),
+}
+
+/// Why leaders change. The brokers have the numbers 0 to 2.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Election {
+    /// Each partition passes to the next broker that is running.
+    Rotation,
+    /// This broker fails, and the one that had failed before returns.
+    Failure(usize),
+}
+
+/// What somebody other than Strait does at the target of a flow.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Meddling {
+    /// A super user writes to a remote topic, so no ACL stops it.
+    Write {
+        topic: Topic,
+        count: usize,
+        records: Records,
+    },
+    Configure(Topic, TopicConfig),
+    DeleteGroup(Group),
+    /// While no daemon runs, another replicator begins or continues the copy. It may lose two records in the middle.
+    Copy {
+        topic: Topic,
+        has_hole: bool,
+    },
 }
 
 impl Step {
@@ -333,6 +376,7 @@ impl TopicConfig {
             Self::TimestampLimit => ("message.timestamp.before.max.ms", "3600000"),
             Self::IndexInterval => ("index.interval.bytes", "8192"),
             Self::LongRetention => ("retention.ms", "31536000000"),
+            Self::ShortRetention => ("retention.ms", "86400000"),
         }
     }
 }

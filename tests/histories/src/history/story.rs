@@ -71,6 +71,15 @@ impl Display for Setup {
                 "The other clusters have allow.everyone.if.no.acl.found=true, and no ACLs for Strait."
             )?;
         }
+        if self.has_three_brokers {
+            writeln!(f, "The daemons see each cluster as three brokers.")?;
+        }
+        if self.expires_producers_soon {
+            writeln!(f, "The brokers look for expired producers every 5 s.")?;
+        }
+        if self.has_hook {
+            writeln!(f, "The daemons call a hook.")?;
+        }
         if !self.allows_flush {
             writeln!(f, "The clusters refuse to create topics with flush.messages.")?;
         }
@@ -277,10 +286,33 @@ impl Display for Action {
                 let (key, value) = config.key_and_value();
                 write!(f, "An application sets {key}={value} on {topic}.")
             }
+            Self::DeleteGroup(group) => write!(f, "The group {group} is deleted."),
             Self::Grant(user, topic) => write!(f, "The user {user} is allowed to read and write {topic}."),
             Self::DraftSchema => write!(f, "The subject Draft is registered at east."),
             Self::PurgeSchema => write!(f, "The subject Draft is deleted permanently at east."),
             Self::Revoke(user, topic) => write!(f, "The ACLs of the user {user} on {topic} are deleted."),
+        }
+    }
+}
+
+impl Display for Meddling {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Write { topic, count, records } => {
+                write!(f, "a super user writes {count} records to {topic} ({records:?})")
+            }
+            Self::Configure(topic, config) => {
+                let (key, value) = config.key_and_value();
+                write!(f, "somebody sets {key}={value} on {topic}")
+            }
+            Self::DeleteGroup(group) => write!(f, "the group {group} is deleted"),
+            Self::Copy { topic, has_hole } => {
+                write!(
+                    f,
+                    "another replicator copies {topic}{}",
+                    if *has_hole { ", and loses some records" } else { "" }
+                )
+            }
         }
     }
 }
@@ -323,6 +355,15 @@ impl Display for Fault {
             Self::Stall { site, seconds } => {
                 write!(f, "The open connections to {site} stall for {seconds} s.")
             }
+            Self::Delay { site, seconds } => {
+                write!(f, "The next records for {site} take {seconds} s to arrive.")
+            }
+            Self::Elect(site, Election::Rotation) => {
+                write!(f, "Each partition of {site} gets another leader.")
+            }
+            Self::Elect(site, Election::Failure(broker)) => {
+                write!(f, "The broker {} of {site} is the one that is down.", broker + 1)
+            }
             Self::Mend(site) => write!(f, "The lines to {site} are mended."),
             Self::Refuse(site, Refusal { api_key, error_code, takes_effect, topic, seconds }) => {
                 write!(
@@ -343,6 +384,8 @@ impl Display for Fault {
                 }
             }
             Self::Expire(site, topic) => write!(f, "Retention deletes all records of {topic} at {site}."),
+            Self::DeleteRecords(site, topic) => write!(f, "The older half of {topic} is deleted at {site}."),
+            Self::AtStandby(flow, meddling) => write!(f, "At the target of {flow}, {meddling}."),
             Self::PassDays(days) => write!(f, "{days} days pass."),
         }
     }

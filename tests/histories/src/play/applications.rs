@@ -1,14 +1,15 @@
 //! What applications do, always at the side that Strait has last named.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use strait_client::{Acl, Cluster, NewPartitions, NewTopic, TopicConfigChange};
+use strait_client::{Acl, Cluster, NewPartitions, NewTopic};
 use tokio::task::{JoinHandle, spawn_local};
 
 use super::clients::{Reading, Writing};
+use super::configs::configure;
 use super::observer::read_cluster;
 use super::schemas;
 use super::stage::Stage;
@@ -56,6 +57,12 @@ impl Applications {
                 schemas::change_draft(stage, matches!(action, Action::PurgeSchema));
                 Ok(())
             }
+            Action::DeleteGroup(group) => {
+                if let Some(reader) = self.readers.remove(&group) {
+                    drop(reader.await?);
+                }
+                delete_group(stage, group).await
+            }
             Action::Read { group, topic, count, stays_seconds } => {
                 self.read(stage, (group, topic), count, Duration::from_secs(stays_seconds)).await
             }
@@ -76,6 +83,7 @@ impl Applications {
                     Some(place) if place.partitions > 0 => {
                         let is_raised = matches!(action, Action::Configure(_, TopicConfig::LongRetention));
                         stage.long_kept.extend(is_raised.then_some(topic));
+                        stage.long_kept.retain(|kept| *action != Action::DeleteTopic(*kept));
                         place.administer(stage, action).await
                     }
                     _ => {
@@ -113,8 +121,20 @@ impl Applications {
         stage.facts().late_writes_at.extend((is_stray && write.records == Records::Aborted).then_some(site));
         let may_be_closed = is_stray || stage.observer.running_move().is_some();
         let schema = schemas::register(stage, site, &name, may_be_closed)?;
-        let writing =
-            Writing { write, schema, site, name, partitions, client, facts, began: stage.began, is_stray };
+        let active = stage.facts().topics[&write.topic].producers_at;
+        let writing = Writing {
+            write,
+            schema,
+            site,
+            name,
+            partitions,
+            client,
+            facts,
+            began: stage.began,
+            is_stray,
+            active,
+            is_at_standby: false,
+        };
         if write.over_seconds > 0 && strayed.is_none() && stage.observer.running_move().is_none() {
             self.writers.push(spawn_local(writing.run()));
             return stage.pause(Duration::from_millis(300)).await;
@@ -188,6 +208,18 @@ impl Applications {
         self.readers.insert(group, spawn_local(reading.run()));
         stage.pause(Duration::from_secs(2)).await
     }
+}
+
+/// Deletes a group at each cluster where it reads.
+async fn delete_group(stage: &mut Stage, group: Group) -> Result<()> {
+    let sites = BTreeSet::from_iter(stage.facts().topics.values().map(|state| state.consumers_at));
+    for (_, admin) in stage.world.admins().iter().filter(|(site, _)| sites.contains(site)) {
+        admin.delete_groups(&[group.to_string()]).await?;
+    }
+    for (_, reader) in stage.facts().readers.iter_mut().filter(|((of, _), _)| *of == group) {
+        (reader.committed, reader.known_since) = (None, None);
+    }
+    Ok(())
 }
 
 /// Where a write goes, with the flow that has failed over from there if the write is a stray one.
@@ -382,17 +414,11 @@ impl Place {
                     .facts()
                     .circumstances
                     .extend((config == TopicConfig::TimestampLimit).then_some(Circumstance::TimestampLimit));
-                let (key, value) = config.key_and_value();
-                let change = TopicConfigChange {
-                    topic: name,
-                    set: [(key.to_owned(), value.to_owned())].into(),
-                    delete: Vec::new(),
-                };
-                self.admin.incremental_alter_configs(&[change], false).await?
+                return configure(&self.admin, name, config).await;
             }
             Action::DeleteTopic(_) => {
                 stage.note(Circumstance::DeletedTopic);
-                stage.facts().forget_topic(topic, stage.now());
+                stage.facts().delete_topic(topic, stage.now());
                 // The flow to this cluster runs until a planned move ends, and creates a missing remote topic.
                 let is_arriving = stage.observer.running_move().is_some_and(|running| {
                     matches!(running.operation, Operation::Promote | Operation::Failback)
@@ -401,7 +427,11 @@ impl Place {
                 stage.facts().topic(topic).deleted.take_if(|_| is_arriving);
                 self.admin.delete_topics(&[name]).await?
             }
-            Action::Write(_) | Action::Read { .. } | Action::DraftSchema | Action::PurgeSchema => {
+            Action::Write(_)
+            | Action::Read { .. }
+            | Action::DeleteGroup(_)
+            | Action::DraftSchema
+            | Action::PurgeSchema => {
                 unreachable!("clients do that")
             }
         };

@@ -12,9 +12,9 @@ use strait_client::{
 use tokio::time::{Instant, sleep};
 
 use super::member::Member;
-use crate::check::{Facts, Fate, LogId, RecordId, Written};
+use crate::check::{Excuse, Facts, Fate, LogId, RecordId, Written};
 use crate::history::{Group, Records, Site, Topic, Write};
-use crate::world::LARGEST_BATCH_BYTES;
+use crate::world::{LARGEST_BATCH_BYTES, VALUE_PREFIX};
 
 pub(super) const ID_HEADER: &str = "id";
 /// The age of `Records::Old`.
@@ -41,6 +41,9 @@ pub(super) struct Writing {
     pub(super) began: Instant,
     /// Whether the cluster is one that clients should have left.
     pub(super) is_stray: bool,
+    /// Where the producers of its topic were when it began.
+    pub(super) active: Site,
+    pub(super) is_at_standby: bool,
 }
 
 impl Writing {
@@ -94,19 +97,20 @@ impl Writing {
         Ok(())
     }
 
-    fn next_record(&self, stay: u32, is_last: bool) -> (RecordId, ProducerRecord) {
+    fn next_record(&self, first_stay: u32, is_last: bool) -> (RecordId, ProducerRecord) {
         let (mut facts, Write { topic, records, .. }) = (self.facts.borrow_mut(), self.write);
         let id = facts.records.len();
         let (key, partition) = ((id % KEYS) as u8, (id % self.partitions) as i32);
         let log = LogId { site: self.site, name: self.name.clone(), partition };
-        let mut written =
-            Written { key, is_private: id % 5 == 4, ..Written::new(topic, log, stay, self.began.elapsed()) };
+        let has_outlasted_move = facts.topics[&topic].producers_at != self.active;
+        let stay = if has_outlasted_move { first_stay } else { facts.stay };
+        let mut written = Written::new(topic, log, stay, self.began.elapsed());
+        (written.key, written.is_private) = (key, id % 5 == 4);
         written.may_repeat = facts.topics[&topic].reset_at.is_some_and(|at| written.at < at + RESET_TIME);
         let is_oversized = is_last && records == Records::Oversized;
         written.is_tombstone = topic.is_compacted() && id % 7 == 6 && !is_oversized;
-        // A producer that outlasts a move is as stray as one that begins at the old side.
-        written.is_optional = self.is_stray || facts.stay != stay;
-        let mut value = format!("the value of record {id}").into_bytes();
+        (written.is_oversized, written.is_at_standby) = (is_oversized, self.is_at_standby);
+        let mut value = format!("{VALUE_PREFIX}{id}").into_bytes();
         if let Some((schema_id, text)) = &self.schema {
             value = [&schema_id.to_be_bytes()[3..], &value].concat();
             facts.schemas.of_records.insert(id, text.clone());
@@ -128,6 +132,9 @@ impl Writing {
                 .map(|since| since.as_millis() as i64);
         }
         facts.records.push(written);
+        if self.is_stray || has_outlasted_move {
+            facts.excuse(Excuse::UnstoppableWriter, id);
+        }
         (id, record)
     }
 }
@@ -150,12 +157,13 @@ impl Reading {
     const JOIN_LIMIT: Duration = Duration::from_secs(15);
 
     pub(super) async fn run(self) -> Result<()> {
+        let isolation_level = if self.group == Group::Search { "read_uncommitted" } else { "read_committed" };
         let mut consumer = Consumer::new(
             self.client.clone(),
             ConsumerConfig::from_properties([
                 ("group.id", self.group.to_string().as_str()),
                 ("auto.offset.reset", "earliest"),
-                ("isolation.level", "read_committed"),
+                ("isolation.level", isolation_level),
                 ("enable.auto.commit", "false"),
                 ("allow.auto.create.topics", "false"),
                 ("default.api.timeout.ms", "5000"),

@@ -3,7 +3,6 @@
 use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
-use strait_client::TopicPartition;
 use strait_wire::api_key::ApiKey;
 use strum::VariantArray;
 
@@ -13,7 +12,8 @@ use super::clients::OLD;
 use super::logs::stores_move;
 use super::observer::read_cluster;
 use super::stage::Stage;
-use crate::check::{Circumstance, Facts, LogId};
+use super::standby::meddle;
+use crate::check::{Circumstance, Excuse, Facts, LogId};
 use crate::history::{Disk, Fault, Process, Site, Topic};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -47,10 +47,6 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
             {
                 stage.facts().refused_commits.push((site, refusal.topic, SystemTime::now() + time));
             }
-            if refusal.takes_effect && refusal.api_key == ApiKey::PRODUCE.0 {
-                *stage.facts().unacknowledged_seconds.entry(site).or_default() +=
-                    refusal.seconds.unwrap_or(0);
-            }
             // The next look finds out whether this disturbs all topics.
             return Ok(());
         }
@@ -66,8 +62,18 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
         Fault::Cut { site, daemon } => lines.cut(site, daemon),
         Fault::Slow { site, round_trip_ms } => lines.slow(site, Duration::from_millis(round_trip_ms)),
         Fault::Stall { site, seconds } => lines.stall(site, Duration::from_secs(seconds)),
+        Fault::Delay { site, seconds } => {
+            lines.delay(site, Duration::from_secs(seconds));
+            stage.note(Circumstance::LateRequest);
+        }
+        Fault::Elect(site, election) => match stage.world.elect(site, election).await? {
+            true => stage.note(Circumstance::Election),
+            false => stage.tell_result("(not possible now)"),
+        },
         Fault::Mend(site) => lines.mend(site),
-        Fault::Expire(site, topic) => expire(stage, site, topic).await?,
+        Fault::Expire(site, topic) => delete_records(stage, site, topic, false).await?,
+        Fault::DeleteRecords(site, topic) => delete_records(stage, site, topic, true).await?,
+        Fault::AtStandby(flow, meddling) => meddle(stage, flow, meddling).await?,
         Fault::PassDays(days) => {
             // Real days would give Strait the time to see a stray write before retention deletes it.
             if !stage.facts().strayed.is_empty() {
@@ -90,6 +96,8 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
     };
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
+    let topics = stage.facts().topics.clone();
+    stage.long_kept.retain(|topic| topics[topic].producers_at != site);
     stage.facts().rebuilt.extend((disk == Disk::Rebuilt).then_some(site));
     stage.facts().wiped.extend(matches!(disk, Disk::Empty | Disk::Rebuilt).then_some(site));
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
@@ -131,28 +139,21 @@ async fn forget_unstored_moves(stage: &Stage) -> Result<()> {
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.circumstances.insert(Circumstance::Damage);
     facts.damaged.insert(site);
-    facts.wholly_damaged.extend(only.is_none().then_some(site));
     facts.stay += 1;
     facts.forget_unseen_strays(site, only);
-    // A flow that has lost its positions begins at `latest` again.
-    let is_latest = facts.has(Circumstance::Latest);
+    facts.calm.forget_sync();
     let cleaned = facts.cleaned_tombstones(site);
     for &topic in Topic::VARIANTS.iter().filter(|topic| only.is_none_or(|only| only == **topic)) {
         let state = facts.topic(topic);
         let (has_producers, has_consumers) = (state.producers_at == site, state.consumers_at == site);
         state.is_closed = false;
         state.rights.clear();
-        facts.each_record(Some(topic), |record| {
-            record.may_vanish = true;
-            record.destroyed_at.insert(site);
-            record.is_optional |= is_latest;
-            record.not_expected_at.extend(has_producers.then_some(site));
-        });
-        for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
-            reader.may_skip |= has_consumers;
-        }
-        if only.is_some() {
-            facts.excuse_orphaned_offsets(topic, site);
+        // The cluster may have got the topic back.
+        state.deleted = None;
+        facts.note_lost(site, topic);
+        facts.each_record(Some(topic), |record| record.not_expected_at.extend(has_producers.then_some(site)));
+        for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic && has_consumers) {
+            (reader.may_skip, reader.committed) = (true, None);
         }
     }
     for id in cleaned {
@@ -161,77 +162,72 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
 }
 
 /// Strait cannot name records that were deleted before it had a position for their partition.
-fn is_unknown_to_strait(facts: &Facts, topic: Topic) -> bool {
-    let state = &facts.topics[&topic];
+fn excuse_unfollowed(facts: &mut Facts, topic: Topic) {
+    let (state, followed) = (&facts.topics[&topic], facts.followed.clone());
     let is_known = state
         .changed_at
         .zip(state.copied_at)
         .is_some_and(|(changed, copied)| copied > changed + DISCOVERY_TIME);
-    !is_known
-        || [
-            Circumstance::Edit,
-            Circumstance::Recopy,
-            Circumstance::Damage,
-            Circumstance::Graph,
-            Circumstance::TwoWay,
-        ]
-        .into_iter()
-        .any(|one| facts.has(one))
+    facts.excuse_records(Excuse::GoneBeforeRead, |record| {
+        record.topic == topic
+            && record.destroyed_at.contains(&record.log.site)
+            && !(is_known && followed.contains(&record.log))
+    });
 }
 
 fn note_days(facts: &mut Facts, now: Duration) {
     facts.circumstances.insert(Circumstance::Days);
-    let may_vanish = is_unknown_to_strait(facts, Topic::Events);
     facts.each_record(Some(Topic::Events), |record| {
         if now + OLD >= record.at + RETENTION {
-            record.may_vanish |= may_vanish;
             record.not_expected_at.extend(Site::VARIANTS);
             record.destroyed_at.extend(Site::VARIANTS);
         }
     });
-    for &topic in Topic::VARIANTS {
-        let sites = facts.with_shorter_retention(topic);
-        facts.each_record(Some(topic), |record| {
-            if now + OLD >= record.at + RETENTION {
-                record.not_expected_at.extend(&sites);
-                record.destroyed_at.extend(&sites);
-            }
-        });
-    }
+    excuse_unfollowed(facts, Topic::Events);
     if let Some(until) = now.checked_sub(RETENTION) {
         facts.expire_offsets(until);
     }
 }
 
-async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
+/// Deletes all records as retention does, or the older half as a person does who `erases` them.
+async fn delete_records(stage: &mut Stage, site: Site, topic: Topic, erases: bool) -> Result<()> {
     let Some(admin) = stage.world.admin(site).filter(|_| !topic.is_compacted()) else {
         stage.tell_result("(not possible now)");
         return Ok(());
     };
-    let logs: Vec<TopicPartition> = stage
-        .facts()
-        .logs
-        .keys()
-        .filter(|log| log.site == site && log.is_of(topic))
-        .map(|log| (log.name.clone(), log.partition))
-        .collect();
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
-    stage.facts().note_deletion(site, topic);
-    let starts =
-        admin.delete_records(&Vec::from_iter(logs.into_iter().map(|log| (log, ALL_RECORDS)))).await?;
+    let mut cuts = Vec::new();
+    {
+        let facts = &mut *stage.facts();
+        for id in Vec::from_iter(facts.logs.keys().filter(|id| id.site == site && id.is_of(topic)).cloned()) {
+            let entries = &facts.logs[&id].entries;
+            let until = if erases {
+                entries.get(entries.len() / 2).map_or(0, |entry| entry.offset)
+            } else {
+                i64::MAX
+            };
+            facts.note_deletion(&id, until);
+            cuts.push(((id.name, id.partition), if erases { until } else { ALL_RECORDS }));
+        }
+    }
+    let starts = admin.delete_records(&cuts).await?;
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
     let facts = &mut *stage.facts();
     facts.circumstances.insert(Circumstance::Expiry);
     facts.forget_unseen_strays(site, Some(topic));
-    for ((name, partition), start) in starts {
+    for ((name, partition), start) in starts.into_iter().filter(|_| !erases) {
         facts.note_unseen_copies(&LogId { site, name, partition }, start.unwrap_or(0));
     }
-    let may_vanish = is_unknown_to_strait(facts, topic);
+    let is_active = facts.topics[&topic].producers_at == site;
     facts.each_record(Some(topic), |record| {
-        record.may_vanish |= may_vanish;
-        record.not_expected_at.insert(site);
-        // It may have arrived just before the deletion.
-        record.destroyed_at.insert(site);
+        // If all records are deleted, so is one that has arrived since the last look.
+        if !erases || record.deleted_at.contains(&site) {
+            record.is_erased |= erases && is_active && !record.destroyed_at.contains(&site);
+            record.destroyed_at.insert(site);
+            // A standby is meant to keep its copies.
+            record.not_expected_at.extend((is_active || record.log.site == site).then_some(site));
+        }
     });
+    excuse_unfollowed(facts, topic);
     Ok(())
 }

@@ -21,6 +21,7 @@ const MOST_RECORDS: usize = 200_000;
 /// Topics may be created, deleted and cleaned during a read.
 const ATTEMPTS: u32 = 100;
 const STATE_TOPIC: &str = "__strait_state";
+const HOLE_KEY: &[u8] = b"\xc0\xc0\xc0\xc0\xc0strait.hole";
 
 pub(super) async fn read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
     let mut attempt = 1;
@@ -125,7 +126,9 @@ impl Reading {
             }
             return Ok(());
         }
-        let records = batch::open(batch, DecompressionLimit(1 << 30))?;
+        let mut records = batch::open(batch, DecompressionLimit(1 << 30))?;
+        // With equal offsets, these tombstones stand for the holes of a compacted topic.
+        records.retain(|record| record.value.is_some() || record.key.as_deref() != Some(HOLE_KEY));
         for record in records.iter().filter(|record| record.offset >= from) {
             if let Some(&[0, id @ ..]) = record.value.as_ref().and_then(|value| value.first_chunk::<5>()) {
                 self.log.schema_ids.insert(record.offset, i32::from_be_bytes(id).into());

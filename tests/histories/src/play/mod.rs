@@ -1,26 +1,29 @@
 //! Plays a history in a world, and then lets the faults end and the system settle.
 
 mod applications;
+mod approvals;
 mod cleaner;
 mod clients;
+mod configs;
 mod faults;
 mod former_replicator;
 mod gateways;
 mod logs;
+mod losses;
 mod member;
 mod observer;
 mod operations;
 mod operator;
 mod remedies;
 mod rest;
-mod retention;
 mod schemas;
 mod settle;
 mod stage;
+mod standby;
 mod topic_commands;
 mod trace;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -41,6 +44,8 @@ pub(crate) struct Outcome {
     /// The first failure of each symptom.
     pub(crate) failures: Vec<Failure>,
     pub(crate) circumstances: BTreeSet<Circumstance>,
+    /// Those that had come about when each symptom was found. A later move does not explain an earlier failure.
+    pub(crate) circumstances_then: BTreeMap<Symptom, BTreeSet<Circumstance>>,
     /// See [`crate::kinds`].
     pub(crate) kinds: BTreeSet<String>,
     pub(crate) duration: Duration,
@@ -119,7 +124,7 @@ impl Cast {
         }
         let closed = last.filter(|last| last.event == "writes_closed");
         stage.fail(closed.map(|last| Failure::new(Symptom::HookLeftClosed, format!("{last:?}"))))?;
-        retention::check(stage).await
+        configs::check(stage).await
     }
 
     async fn take_steps(&mut self, stage: &mut Stage, steps: &[Step]) -> Result<()> {

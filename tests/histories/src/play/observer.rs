@@ -11,8 +11,8 @@ use strum::VariantArray;
 use super::logs::read_logs;
 use super::rest::Rest;
 use crate::check::{
-    ActiveSide, Circumstance, Facts, Failure, FlowStatus, LogId, Loss, Named, PartitionStatus, Protection,
-    Readiness, Report, Symptom, carries, third_cluster, written_name,
+    ActiveSide, Circumstance, Facts, Failure, FlowStatus, Ledger, LogId, Loss, Named, PartitionStatus,
+    Protection, Readiness, Report, Symptom, carries, has_target_offsets, third_cluster, written_name,
 };
 use crate::history::{
     Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
@@ -222,11 +222,8 @@ impl Observer {
             }
         }
         let facts = &mut *facts.borrow_mut();
-        facts.note_report(flow, report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
+        facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-        if is_done && running.asked.operation == Operation::Failover && facts.rebuilt.contains(&flow.target) {
-            facts.failovers_to_rebuilt.insert(flow);
-        }
         facts
             .passed_by_groups
             .extend(report.findings.gaps.iter().flat_map(|gap| passed_by_groups(flow.reversed(), gap)));
@@ -236,31 +233,8 @@ impl Observer {
         if let Some(last_read) = report.operation.last_read_before_switch() {
             facts.excuse_unknown_groups(last_read);
             for failed in report.findings.groups.iter().filter(|moved| moved.state == "failed") {
-                facts.excuse_refused_group(&failed.group, running.asked.destination(), last_read);
+                facts.note_refused_group(&failed.group, running.asked.destination(), last_read);
             }
-        }
-        if is_done {
-            facts.excuse_named_groups(&report.findings.gaps);
-        }
-        // The operator has taken a topic out of the flow while its clients were away, and the report says what that has cost.
-        if is_done && facts.has(Circumstance::Edit) {
-            facts.each_record(None, |record| {
-                let stranded =
-                    format!("applications wrote to {} at {}, which", record.log.name, record.log.site);
-                record.not_expected_at.extend(
-                    report.findings.gaps.iter().any(|gap| gap.starts_with(&stranded)).then_some(flow.source),
-                );
-            });
-        }
-        // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
-        let has_unknown_acls =
-            report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
-        if is_done && has_unknown_acls && facts.has(Circumstance::Damage) {
-            let moved = facts
-                .topics
-                .iter_mut()
-                .filter(|(topic, _)| running.asked.only.is_none_or(|only| only == **topic));
-            moved.for_each(|(_, state)| state.rights.clear());
         }
         if is_done
             && report.operation.options.unsent.as_deref() == Some("replay")
@@ -296,7 +270,7 @@ fn note_reverse(facts: &mut Facts, flow: Pair, Report { operation, findings, .. 
         && operation.state == "done";
     if is_reverse {
         facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-        facts.note_report(flow, findings.gaps.into_iter().chain(findings.not_covered));
+        facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
     }
     is_reverse
 }
@@ -352,7 +326,7 @@ pub(super) async fn read_cluster(world: &World, facts: &RefCell<Facts>, site: Si
 async fn ask_daemon(rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
     for flow in rest.get::<Vec<FlowStatus>>("flows", "/flows").await?.into_iter().flatten() {
         let pair = flow.pair();
-        let ledger: Option<Vec<Loss>> = rest.get(&format!("flows/{pair}/ledger"), "/ledger").await?;
+        let ledger: Option<Ledger> = rest.get(&format!("flows/{pair}/ledger"), "").await?;
         let partitions: Option<Vec<PartitionStatus>> =
             rest.get(&format!("flows/{pair}/partitions"), "/partitions").await?;
         let active: Option<ActiveSide> =
@@ -361,15 +335,32 @@ async fn ask_daemon(rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
             follow_settings(rest, facts, pair).await?;
         }
         let facts = &mut *facts.borrow_mut();
-        facts.named.extend(ledger.iter().flatten().map(|loss| named(pair, loss)));
         facts.status.partitions.extend(partitions.into_iter().flatten().map(|partition| (pair, partition)));
+        if let Some(ledger) = ledger {
+            note_ledger(facts, pair, &ledger);
+        }
         facts.has_warned_of_split_brain |=
             active.as_ref().is_some_and(|active| active.split_brain_at_ms.is_some());
         facts.status.active.extend(active.map(|active| (pair, active)));
-        facts.may_repeat_at.extend((flow.repeated_records_total > 0).then_some(pair.target));
         facts.status.flows.push((rest.daemon, flow));
     }
     Ok(())
+}
+
+fn note_ledger(facts: &mut Facts, flow: Pair, Ledger { ledger, differences }: &Ledger) {
+    // What is no longer listed has been repaired, or has been merged into a longer range.
+    facts.open.retain(|named| named.flow != flow);
+    for loss in ledger.iter().chain(differences) {
+        let mut named = named(flow, loss);
+        if loss.reason.as_deref().is_some_and(has_target_offsets) {
+            let mut partitions = facts.status.partitions.iter();
+            let Some((_, one)) = partitions.find(|(of, one)| *of == flow && one.topic == loss.topic) else {
+                continue;
+            };
+            (named.log.site, named.log.name) = (flow.target, one.remote_topic.clone());
+        }
+        facts.note_listed(named, loss.at_ms, loss.is_open);
+    }
 }
 
 /// Asks which of the operator's edits are in force, since overrides hide the file and can be lost with their cluster.
@@ -425,9 +416,6 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
             facts.forget_unsynced_offsets(topic);
         }
         let consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
-        if consumers_at != facts.topics[&topic].consumers_at {
-            facts.excuse_unrestored(topic, consumers_at);
-        }
         let state = facts.topic(topic);
         state.is_closed = active.cluster.is_none();
         if consumers_at != state.consumers_at {

@@ -4,16 +4,16 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
 use serde_json::{Value, json};
-use strait_wire::api_key::ApiKey;
-use strait_wire::error_code::ErrorCode;
 
 use super::applications::Applications;
+use super::approvals::{approve_waiting, check_request};
 use super::cleaner::await_cleaner;
+use super::configs::raise_retention;
 use super::gateways::note_outages;
-use super::retention::raise_retention;
+use super::losses::accept_open_losses;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
-use crate::history::{Authorizer, Move, Operation, Pair, Process, Refusal, Site, Topic, Unsent};
+use crate::history::{Authorizer, Move, Operation, Pair, Process, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
 const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
@@ -39,25 +39,13 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         applications.finish_writing().await?;
         stage.look().await?;
     }
+    if must_be_ready(asked).is_some() {
+        accept_open_losses(stage).await?;
+    }
     if let Some(flow) = must_be_ready(asked).filter(|_| stage.facts().has(Circumstance::SameOffsets)) {
         await_cleaner(stage, flow).await?;
     }
     operate(stage, applications, asked).await
-}
-
-/// The topics that Strait may not describe at a cluster.
-fn hidden_topics(stage: &Stage, site: Site) -> Vec<Topic> {
-    let hides = |refusal: &Refusal| {
-        (refusal.api_key, refusal.error_code) == (ApiKey::METADATA.0, ErrorCode::TOPIC_AUTHORIZATION_FAILED.0)
-    };
-    stage
-        .world
-        .lines
-        .refusals_at(site)
-        .into_iter()
-        .filter(hides)
-        .filter_map(|refusal| refusal.topic)
-        .collect()
 }
 
 /// The flow whose failed checks keep the operation from beginning.
@@ -150,18 +138,11 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
         Ok(started) => {
             let id = started["id"].as_str().unwrap_or_default().to_owned();
             let asked = as_answered(asked, &started).unwrap_or(asked);
-            let Pair { source, target } = asked.flow;
-            for topic in hidden_topics(stage, if asked.destination() == target { source } else { target }) {
-                stage.facts().excuse_unseen_topic(topic, asked.destination());
-            }
             // Single topics can move by another operation than all of them would.
-            let hidden = hidden_topics(stage, source);
-            before = before.map(|_| {
-                let facts = stage.facts();
-                BeforeMove::new(&facts, asked).without_unseen(&facts, &hidden)
-            });
+            before = before.map(|_| BeforeMove::new(&stage.facts(), asked));
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
             note_outages(stage);
+            check_request(stage, asked, &started).await?;
         }
         Err(problem) => {
             if problem.contains("may begin nevertheless") {
@@ -228,6 +209,7 @@ pub(super) async fn await_operation(stage: &mut Stage) -> Result<()> {
                 format!("the {} of {} has no report after {limit:?}", running.operation, running.flow);
             return stage.fail((!may_be_lost).then(|| Failure::new(Symptom::EndlessOperation, detail)));
         }
+        approve_waiting(stage).await?;
         stage.pause(Duration::from_millis(500) + waited / 8).await?;
         let failure = stage.observer.look_at_move(&stage.world, &stage.shared_facts).await?;
         stage.fail(failure)?;

@@ -90,6 +90,7 @@ impl Operator {
                 (bytes_per_second > 0).then_some(Command::Limit { flow, bytes_per_second: 0 }),
             ),
             Command::Delete(flow) => {
+                stage.facts().followed.retain(|log| log.site != flow.source);
                 stage.note(Circumstance::Edit);
                 (
                     stage.call(Method::DELETE, &format!("flows/{flow}"), none).await,
@@ -187,6 +188,7 @@ impl Operator {
             return;
         }
         stage.note(Circumstance::Edit);
+        stage.facts().followed.retain(|_| !matches!(edit, Edit::Rename(_)));
         let (key, value) = edit.key_and_value();
         let answer = if in_file {
             let before = self.file.clone();

@@ -12,6 +12,7 @@ use strait_wire::message::write_txn_markers::{
 use ureq::http::Method;
 
 use super::applications::Applications;
+use super::losses::{accept, accept_open_losses};
 use super::operations::run_move;
 use super::stage::Stage;
 use super::topic_commands::change_topic;
@@ -22,6 +23,8 @@ use crate::history::{
 
 /// The states in which a partition waits for a person.
 const STOPPED: [&str; 6] = ["retention_gap", "recreated", "truncated", "diverged", "refused", "shifted"];
+
+const MOST_ACCEPTANCES: u32 = 8;
 
 /// The words of the first command in `text` that begins with `start`, after that beginning.
 fn quoted_command<'a>(text: &'a str, start: &str) -> Option<Vec<&'a str>> {
@@ -43,6 +46,7 @@ pub(super) fn advised_move(problem: &str) -> Option<Move> {
 #[derive(Default)]
 pub(super) struct Remedies {
     attempts: BTreeMap<String, u32>,
+    acceptances: u32,
     /// A recopy was refused with the advice to fail back first.
     needs_failback: bool,
     /// The move that the refusal of a recopy has named.
@@ -77,7 +81,7 @@ impl Remedies {
         if has_tried {
             stage.facts().disturb();
         }
-        Ok(has_tried)
+        Ok(has_tried || self.accept_losses(stage).await?)
     }
 
     /// A report has warned that a third cluster's records do not arrive while clients are away. They must arrive after the failback.
@@ -92,6 +96,13 @@ impl Remedies {
             && stage.facts().refused_paths.is_empty()
             && self.attempt("end the interruption".to_owned()).is_some();
         self.fail_back(stage, applications).await
+    }
+
+    /// A loss that keeps coming back must not keep the history from ending.
+    async fn accept_losses(&mut self, stage: &mut Stage) -> Result<bool> {
+        let has_accepted = self.acceptances < MOST_ACCEPTANCES && accept_open_losses(stage).await?;
+        self.acceptances += u32::from(has_accepted);
+        Ok(has_accepted)
     }
 
     /// Accepts a cluster that was rebuilt with a new id.
@@ -377,7 +388,20 @@ impl Remedies {
                             .await,
                     );
                 }
-                _ => update(stage, &flow.to_string(), &[(&format!("on_{state}"), "continue")]).await,
+                _ => {
+                    // Each partition may stop at a loss of its own, and a standby knows of no stop.
+                    let may_accept = self.attempt(format!("accept {flow} {name} {state}")).is_some();
+                    if may_accept
+                        && accept(stage, &flow.to_string(), name)
+                            .await
+                            .iter()
+                            .any(|one| one["resumes"] == true)
+                    {
+                        self.attempts.remove(&format!("{flow} {name} {state}"));
+                    } else {
+                        update(stage, &flow.to_string(), &[(&format!("on_{state}"), "continue")]).await;
+                    }
+                }
             }
             return Ok(true);
         }

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Method, Request};
 
-use crate::world::World;
+use crate::world::{OPERATOR, World, token_of};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -18,6 +18,8 @@ pub(super) type Answer = Result<Value, String>;
 pub(super) struct Rest {
     pub(super) daemon: usize,
     address: String,
+    /// `None` if the daemons need no tokens.
+    person: Option<&'static str>,
 }
 
 impl Rest {
@@ -25,12 +27,23 @@ impl Rest {
         world
             .running_daemons()
             .into_iter()
-            .map(|daemon| Self { daemon, address: world.addresses.http(daemon) })
+            .map(|daemon| Self {
+                daemon,
+                address: world.addresses.http(daemon),
+                person: world.has_tokens().then_some(OPERATOR),
+            })
             .collect()
     }
 
+    pub(super) fn acting_as(self, person: &'static str) -> Self {
+        Self { person: Some(person), ..self }
+    }
+
     pub(super) async fn call(&self, method: Method, path: &str, body: Value) -> Answer {
-        let request = Request::builder().method(method).uri(format!("http://{}/v1/{path}", self.address));
+        let mut request = Request::builder().method(method).uri(format!("http://{}/v1/{path}", self.address));
+        if let Some(person) = self.person {
+            request = request.header("authorization", format!("Bearer {}", token_of(person)));
+        }
         let send = move || -> Result<Answer> {
             let config = ureq::Agent::config_builder()
                 .http_status_as_error(false)

@@ -7,6 +7,7 @@ use serde_json::json;
 use strum::VariantArray;
 
 use super::applications::Applications;
+use super::approvals::approve_waiting;
 use super::cleaner::{AWAITS_CLEANER, CLEANING, shorten_lag_of_original};
 use super::gateways::GatewayUsers;
 use super::observer::{evaluate_readiness, read_cluster};
@@ -43,6 +44,11 @@ pub(super) async fn settle(
     for process in stage.world.stopped() {
         stage.world.run(process, Disk::Whole).await?;
     }
+    if let Some(time) = stage.world.lines.time_until_late_arrival() {
+        write_to_each_topic(stage, applications).await?;
+        stage.wait(time).await?;
+        stage.tell("The delayed request has arrived.");
+    }
     await_operation(stage).await?;
     if let Some(users) = gateway_users {
         users.finish(stage).await?;
@@ -57,7 +63,8 @@ pub(super) async fn settle(
     let (mut has_written_again, mut has_undone_again) = (false, false);
     loop {
         let is_overdue = stage.now() > changed_at + PATIENCE;
-        if remedies.try_next(stage, applications).await?
+        if approve_waiting(stage).await?
+            || remedies.try_next(stage, applications).await?
             || is_overdue && remedies.end_interruption(stage, applications).await?
         {
             changed_at = stage.now();

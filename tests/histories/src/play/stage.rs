@@ -1,7 +1,7 @@
 //! What operators, applications and faults share: the world, the facts, the story and the failures.
 
 use std::cell::{RefCell, RefMut};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::observer::Observer;
 use super::rest::{Answer, Rest};
 use super::trace::Trace;
 use super::{Outcome, Telling};
-use crate::check::{self, Circumstance, Facts, Failure, Symptom};
+use crate::check::{self, Circumstance, Facts, Failure, LogId, Protection, Symptom};
 use crate::history::{CatchUp, Setup, Topic};
 use crate::kinds::template;
 use crate::world::World;
@@ -42,6 +42,7 @@ pub(super) struct Stage {
     telling: Telling,
     trace: Trace,
     failures: Vec<Failure>,
+    circumstances_then: BTreeMap<Symptom, BTreeSet<Circumstance>>,
 }
 
 impl Stage {
@@ -58,6 +59,7 @@ impl Stage {
             telling,
             trace: Trace::default(),
             failures: Vec::new(),
+            circumstances_then: BTreeMap::new(),
         }
     }
 
@@ -115,6 +117,8 @@ impl Stage {
         for failure in failures {
             if !self.has_failure(failure.symptom) {
                 self.tell(format_args!("FAILURE {}: {}", failure.symptom, failure.detail));
+                let circumstances = self.facts().circumstances.clone();
+                self.circumstances_then.insert(failure.symptom, circumstances);
                 self.failures.push(failure);
             }
         }
@@ -182,7 +186,7 @@ impl Stage {
         )?;
         let now = self.now();
         let mut failures = self.observer.look(&self.world, &self.shared_facts, now).await?;
-        self.note_calm();
+        let is_calm = self.note_calm();
         self.note_states();
         note_outages(self);
         self.facts()
@@ -200,7 +204,22 @@ impl Stage {
             }
         }
         failures.extend(check::check_always(&self.facts()));
-        self.fail(failures)
+        self.fail(failures)?;
+        self.judge_verdict(is_calm).await
+    }
+
+    /// Asks the daemons for their verdict if a log has been wrong for a while.
+    async fn judge_verdict(&mut self, is_calm: bool) -> Result<()> {
+        if self.has_failure(Symptom::WronglyProtected) || !check::note_wrong_logs(&mut self.facts(), is_calm)
+        {
+            return Ok(());
+        }
+        for rest in Rest::of_running_daemons(&self.world) {
+            let sets: Option<Vec<Protection>> = rest.get("health", "/topic_sets").await?;
+            let failure = sets.and_then(|sets| check::check_verdict(&self.facts(), &sets));
+            self.fail(failure)?;
+        }
+        Ok(())
     }
 
     fn note_states(&mut self) {
@@ -208,11 +227,13 @@ impl Stage {
         self.kinds.extend(facts.status.partitions.iter().map(|(_, one)| format!("partition: {}", one.state)));
         self.kinds
             .extend(facts.named.iter().filter_map(|loss| Some(format!("loss: {}", loss.reason.as_ref()?))));
+        self.kinds.extend(facts.excuses.iter().map(|excuse| format!("excuse: {excuse}")));
         let problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
         self.kinds.extend(problems.map(|problem| format!("problem: {}", problem.code)));
     }
 
-    fn note_calm(&self) {
+    /// Returns whether no fault and no command keeps Strait from its work.
+    fn note_calm(&self) -> bool {
         let (now, refusals, mut facts) = (self.now(), self.world.lines.refusals(), self.facts());
         let is_interrupted = self.observer.running_move().is_some()
             || !self.world.stopped().is_empty()
@@ -232,8 +253,17 @@ impl Stage {
                 && !is_disturbed
                 && facts.knows_all_partitions(*flow, &partition.topic)
         });
-        for topic in Vec::from_iter(running.filter_map(|(_, partition)| Topic::named(&partition.topic))) {
+        let followed = Vec::from_iter(running.map(|(flow, one)| LogId {
+            site: flow.source,
+            name: one.topic.clone(),
+            partition: one.partition,
+        }));
+        for topic in followed.iter().filter_map(|log| Topic::named(&log.name)) {
             facts.topic(topic).copied_at = Some(now);
+        }
+        facts.followed.extend(followed);
+        if !refusals.is_empty() {
+            facts.note_refusing();
         }
         match facts.status.flows.iter().any(|(_, flow)| flow.is_resting() && flow.next_operation().is_some())
         {
@@ -242,13 +272,14 @@ impl Stage {
         }
         facts.note_reachable(!is_interrupted && refusals.is_empty());
         facts.calm_elsewhere.note(!is_disturbed, now);
+        !is_disturbed && refusals.is_empty()
     }
 
     pub(super) fn into_outcome(mut self) -> Outcome {
         self.note_states();
         let ((requests, trace), duration) = (self.world.lines.trace(), self.now());
         let circumstances = self.facts().circumstances.clone();
-        let Self { story, failures, kinds, .. } = self;
-        Outcome { story, failures, circumstances, kinds, duration, requests, trace }
+        let Self { story, failures, circumstances_then, kinds, .. } = self;
+        Outcome { story, failures, circumstances, circumstances_then, kinds, duration, requests, trace }
     }
 }

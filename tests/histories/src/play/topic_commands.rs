@@ -40,8 +40,6 @@ pub(super) async fn change_topic(
     let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
     if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
         let facts = &mut *stage.facts();
-        let state = facts.topic(topic);
-        state.is_deselected |= command == Remove && state.producers_at == flow.target;
         if command == ResetToEarliest {
             facts.topic(topic).reset_at = Some(stage.now());
         }
@@ -56,14 +54,15 @@ pub(super) async fn change_topic(
             && answer
                 .as_ref()
                 .is_ok_and(|change| change["warnings"].to_string().contains("is held by a move"));
-        let is_removal_lost = stays_behind && facts.wholly_damaged.contains(&flow.target);
-        facts.topic(topic).awaited_by.extend(is_removal_lost.then_some(flow));
+        facts.followed.retain(|log| !is_deleted || !log.is_of(topic));
+        let behind = if is_deleted && is_latest { facts.setup.sites_behind(flow) } else { [].into() };
         facts.each_record(Some(topic), |record| {
             record
                 .not_expected_at
                 .extend((stays_behind && record.log.site == flow.source).then_some(flow.target));
             record.may_vanish |= is_deleted;
-            record.is_optional |= is_deleted && is_latest;
+            record.destroyed_at.extend(is_deleted.then_some(flow.target));
+            record.not_expected_at.extend(&behind);
             record.may_repeat |= command == ResetToEarliest;
         });
     }

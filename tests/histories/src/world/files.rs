@@ -1,15 +1,43 @@
 //! The addresses and configuration files of brokers and daemons, which are the same in every world.
 
+use std::path::Path;
+
 use anyhow::Result;
 use serde_json::{Map, Value, json};
 use strait_replicator::config::Configuration;
 use strum::VariantArray;
+use tempfile::TempDir;
 
 use super::certificates;
+use super::nodes::NODES;
 use crate::history::{Authorizer, Flow, Process, Setup, Site};
 
 /// `message.max.bytes` of every cluster but east.
 pub(crate) const LARGEST_BATCH_BYTES: usize = 200_000;
+
+/// The people who have tokens.
+pub(crate) const OPERATOR: &str = "operator";
+pub(crate) const APPROVER: &str = "approver";
+const TOKENS_FILE: &str = "tokens";
+
+pub(crate) fn token_of(person: &str) -> String {
+    format!("the-token-of-the-{person}-in-a-history")
+}
+
+/// The name's random part follows from the seed. If the name were taken, drawing another would change the whole run.
+pub(super) fn temporary_folder() -> Result<TempDir> {
+    let prefix = format!("strait-{:010}-", std::process::id());
+    // A broker flushes the file with its ids, which takes long on a real disk.
+    Ok(TempDir::with_prefix_in(&prefix, "/dev/shm").or_else(|_| TempDir::with_prefix(&prefix))?)
+}
+
+/// Returns the folder of the file.
+pub(super) fn write_tokens() -> Result<TempDir> {
+    let folder = temporary_folder()?;
+    let lines = [OPERATOR, APPROVER].map(|person| format!("{person} admin {}\n", token_of(person)));
+    std::fs::write(folder.path().join(TOKENS_FILE), lines.concat())?;
+    Ok(folder)
+}
 
 /// The loopback ports of one history, which begin at `first_port`.
 #[derive(Clone, Copy)]
@@ -18,7 +46,7 @@ pub(crate) struct Addresses {
 }
 
 impl Addresses {
-    /// Without those of gateways, which only the simulation has.
+    /// Without those of gateways and of clusters with three brokers, which only the simulation has.
     pub(crate) const PORTS: u16 = 40;
     /// Of the balancer and of each instance: the bootstrap port, and one for each of the broker ids 0 to 2.
     pub(super) const GATEWAY_PORTS: usize = 4;
@@ -60,6 +88,15 @@ impl Addresses {
         self.address(first + site as usize)
     }
 
+    /// What a broker of three advertises. Nothing listens there, because each daemon maps it to a line.
+    pub(super) fn node_port(self, site: Site, node: usize) -> u16 {
+        self.first_port + (200 + site as usize * NODES + node) as u16
+    }
+
+    pub(super) fn line_to_node(self, daemon: usize, site: Site, node: usize) -> String {
+        self.address(300 + (daemon * Site::VARIANTS.len() + site as usize) * NODES + node)
+    }
+
     pub(super) fn balancer(self, port: usize) -> String {
         self.address(Self::BALANCER + port)
     }
@@ -73,7 +110,7 @@ impl Addresses {
     }
 }
 
-/// The properties of a broker. Every time limit has Kafka's default.
+/// The properties of a broker. Every time limit has Kafka's default, unless the setup names it.
 pub(super) fn broker_properties(
     setup: &Setup,
     addresses: Addresses,
@@ -85,6 +122,9 @@ pub(super) fn broker_properties(
         ("offsets.topic.num.partitions", "2".to_owned()),
         ("transaction.state.log.num.partitions", "2".to_owned()),
     ];
+    if setup.expires_producers_soon {
+        properties.push(("producer.id.expiration.check.interval.ms", "5000".to_owned()));
+    }
     if site != Site::East {
         properties.push(("message.max.bytes", LARGEST_BATCH_BYTES.to_string()));
     }
@@ -124,6 +164,15 @@ fn cluster_tables(setup: &Setup, addresses: Addresses, process: Process) -> Map<
         let broker = addresses.broker_for_daemons(setup, site);
         let mut cluster =
             json!({ "bootstrap": [&broker], "address_map": { &broker: addresses.line(process, site) } });
+        if let (Process::Daemon(daemon), true) = (process, setup.has_three_brokers) {
+            let map = Map::from_iter((0..NODES).map(|node| {
+                (
+                    format!("127.0.0.1:{}", addresses.node_port(site, node)),
+                    json!(addresses.line_to_node(daemon, site, node)),
+                )
+            }));
+            cluster = json!({ "bootstrap": Vec::from_iter(map.keys()), "address_map": map });
+        }
         if let Some(folder) = &setup.certificates {
             cluster["tls"] = certificates::daemon_table(folder);
         } else if setup.authorizer != Authorizer::None {
@@ -155,12 +204,17 @@ pub(super) fn daemon_file(
     addresses: Addresses,
     daemon: usize,
     flows: &[Value],
+    tokens_folder: Option<&Path>,
 ) -> Result<String> {
+    let mut http = json!({ "listen": addresses.http(daemon) });
+    if let Some(folder) = tokens_folder {
+        http["tokens_file"] = json!(folder.join(TOKENS_FILE));
+    }
     Ok(toml::to_string(&json!({
         "instance_id": format!("daemon-{daemon}"),
         "worker_group": if setup.are_workers { "strait" } else { "" },
         "site": setup.worker_sites.get(daemon).map_or_else(String::new, Site::to_string),
-        "http": { "listen": addresses.http(daemon) },
+        "http": http,
         "clusters": cluster_tables(setup, addresses, Process::Daemon(daemon)),
         "flows": flows,
     }))?)
@@ -186,11 +240,14 @@ mod tests {
 
     #[test]
     fn the_daemon_accepts_every_setup_that_is_drawn() {
+        let tokens = write_tokens().expect("a file");
         let mut tried = std::collections::BTreeSet::new();
         for History { seed, setup, .. } in (0..400).map(History::draw) {
             let flows = Vec::from_iter(setup.flows.iter().map(|flow| flow.keys()));
             if tried.insert(json!(flows).to_string()) {
-                let text = daemon_file(&setup, Addresses { first_port: 9_000 }, 0, &flows).expect("TOML");
+                let text =
+                    daemon_file(&setup, Addresses { first_port: 9_000 }, 0, &flows, Some(tokens.path()))
+                        .expect("TOML");
                 assert_eq!(parse_daemon_file(&text).err(), None, "seed {seed}");
             }
         }

@@ -1,7 +1,7 @@
 //! The lines from daemons and gateways to clusters. Each is a relay that understands Kafka's frames, so that it can delay them, hold
 //! them, and turn answers into errors.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,10 +18,13 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::files::Addresses;
 use super::forwarded::{Forwarded, ForwardedBatches};
-use super::refusal::{Patch, Refusals};
+use super::nodes::{NODES, NodeConnection, Nodes};
+use super::refusal::{Call, Patch, Refusals};
 use super::traffic::Traffic;
 use crate::history::{Process, Refusal, Setup, Site};
 
+/// Each value that an application writes has this text.
+pub(crate) const VALUE_PREFIX: &str = "the value of record ";
 /// The least time that a request travels, so that requests are in flight when a fault comes.
 const SHORTEST_TRIP: Duration = Duration::from_millis(1);
 
@@ -37,6 +40,12 @@ pub(crate) struct Lines {
     conditions: RefCell<BTreeMap<(Process, Site), Condition>>,
     changed: Notify,
     refusals: BTreeMap<Site, Refusals>,
+    /// Empty unless the clusters have three brokers.
+    pub(super) nodes: BTreeMap<Site, Rc<Nodes>>,
+    /// How long the next request with records of applications is held.
+    delays: RefCell<BTreeMap<Site, Duration>>,
+    /// When the last request that is held arrives.
+    late_arrival: Cell<Option<Instant>>,
     traffic: RefCell<Traffic>,
     forwarded: ForwardedBatches,
     /// What a request and a response each take between a gateway and a cluster.
@@ -56,6 +65,13 @@ impl Lines {
                 .into_iter()
                 .map(|site| (site, Refusals::new(missing_at(site), setup.allows_flush)))
                 .collect(),
+            nodes: (setup.sites().into_iter().filter(|_| setup.has_three_brokers))
+                .map(|site| {
+                    (site, Rc::new(Nodes::new(std::array::from_fn(|node| addresses.node_port(site, node)))))
+                })
+                .collect(),
+            delays: RefCell::default(),
+            late_arrival: Cell::new(None),
             traffic: RefCell::new(Traffic::new()),
             forwarded: ForwardedBatches::default(),
             gateway_trip: Duration::from_millis(
@@ -68,17 +84,34 @@ impl Lines {
             .chain((0..setup.gateway_instances()).map(Process::Gateway));
         for (from, site) in senders.flat_map(|from| setup.sites().into_iter().map(move |site| (from, site))) {
             lines.conditions.borrow_mut().insert((from, site), Condition::default());
-            let (listener, lines) = (TcpListener::bind(addresses.line(from, site)).await?, Rc::clone(&lines));
-            let broker = addresses.broker_for_daemons(setup, site);
-            spawn_local(async move {
-                while let Ok((client, _)) = listener.accept().await {
-                    let (lines, opened_at) = (Rc::clone(&lines), Instant::now());
-                    let connection = Connection { lines, from, site, opened_at, patches: RefCell::default() };
-                    spawn_local(connection.relay(client, broker.clone()));
-                }
-            });
+            let ends = match (from, setup.has_three_brokers) {
+                (Process::Daemon(daemon), true) => Vec::from_iter(
+                    (0..NODES).map(|node| (addresses.line_to_node(daemon, site, node), Some(node))),
+                ),
+                _ => vec![(addresses.line(from, site), None)],
+            };
+            for (address, node) in ends {
+                let (listener, broker) =
+                    (TcpListener::bind(address).await?, addresses.broker_for_daemons(setup, site));
+                spawn_local(Rc::clone(&lines).accept(listener, broker, (from, site), node));
+            }
         }
         Ok(lines)
+    }
+
+    async fn accept(
+        self: Rc<Self>,
+        listener: TcpListener,
+        broker: String,
+        (from, site): (Process, Site),
+        node: Option<usize>,
+    ) {
+        while let Ok((client, _)) = listener.accept().await {
+            let (lines, opened_at) = (Rc::clone(&self), Instant::now());
+            let node = node.map(|node| NodeConnection::new(Rc::clone(&self.nodes[&site]), node));
+            let connection = Connection { lines, from, site, node, opened_at, patches: RefCell::default() };
+            spawn_local(connection.serve(client, broker.clone()));
+        }
     }
 
     fn change(&self, site: Site, daemon: Option<usize>, change: impl Fn(&mut Condition)) {
@@ -107,6 +140,15 @@ impl Lines {
     pub(crate) fn stall(&self, site: Site, time: Duration) {
         let now = Instant::now();
         self.change(site, None, |condition| condition.stall = Some((now, now + time)));
+    }
+
+    pub(crate) fn delay(&self, site: Site, time: Duration) {
+        self.delays.borrow_mut().insert(site, time);
+    }
+
+    /// `None` if no request is being held.
+    pub(crate) fn time_until_late_arrival(&self) -> Option<Duration> {
+        self.late_arrival.get()?.checked_duration_since(Instant::now())
     }
 
     pub(crate) fn mend(&self, site: Site) {
@@ -149,6 +191,8 @@ impl Lines {
             self.mend(site);
             refusals.clear();
         }
+        self.delays.borrow_mut().clear();
+        self.nodes.values().for_each(|nodes| nodes.start_all());
         self.cut_gateways().into_iter().for_each(|(gateway, _)| self.mend_gateway(gateway));
     }
 
@@ -156,11 +200,7 @@ impl Lines {
         self.refusals.values().flat_map(Refusals::in_force).collect()
     }
 
-    pub(crate) fn refusals_at(&self, site: Site) -> Vec<Refusal> {
-        self.refusals.get(&site).into_iter().flat_map(Refusals::in_force).collect()
-    }
-
-    /// Whether a line is cut, slow or stalled.
+    /// Whether a line is cut, slow or stalled, or holds a request.
     pub(crate) fn are_disturbed(&self) -> bool {
         let is_stalled =
             |condition: &Condition| condition.stall.is_some_and(|(_, until)| Instant::now() < until);
@@ -168,6 +208,7 @@ impl Lines {
             .borrow()
             .values()
             .any(|condition| condition.is_cut || !condition.one_way.is_zero() || is_stalled(condition))
+            || self.time_until_late_arrival().is_some()
     }
 
     pub(crate) fn trace(&self) -> (u64, u64) {
@@ -184,13 +225,23 @@ struct Connection {
     lines: Rc<Lines>,
     from: Process,
     site: Site,
+    node: Option<Rc<NodeConnection>>,
     opened_at: Instant,
     /// By correlation id.
-    patches: RefCell<BTreeMap<i32, Patch>>,
+    patches: RefCell<BTreeMap<i32, Vec<Patch>>>,
 }
 
 impl Connection {
-    async fn relay(self, client: TcpStream, broker: String) -> Result<()> {
+    async fn serve(self, client: TcpStream, broker: String) -> Result<()> {
+        let Some(node) = &self.node else { return self.relay(client, broker).await };
+        tokio::select! {
+            biased;
+            () = node.failure() => Ok(()),
+            result = self.relay(client, broker) => result,
+        }
+    }
+
+    async fn relay(&self, client: TcpStream, broker: String) -> Result<()> {
         self.travel(Duration::ZERO).await;
         let broker = TcpStream::connect(broker).await?;
         client.set_nodelay(true).and(broker.set_nodelay(true))?;
@@ -201,8 +252,8 @@ impl Connection {
         };
         // Neither direction ends the other: a request still arrives when its sender has given up.
         let (requests, responses) = tokio::join!(
-            self.carry(from_client, to_broker, there, Self::on_request),
-            self.carry(from_broker, to_client, back, Self::on_response),
+            self.carry(from_client, to_broker, there, true),
+            self.carry(from_broker, to_client, back, false),
         );
         requests.and(responses)
     }
@@ -232,7 +283,7 @@ impl Connection {
         mut from: OwnedReadHalf,
         mut to: OwnedWriteHalf,
         at_least: Duration,
-        pass: fn(&Self, Bytes) -> Result<Bytes>,
+        are_requests: bool,
     ) -> Result<()> {
         let mut received = BytesMut::new();
         loop {
@@ -246,9 +297,12 @@ impl Connection {
                 received.first_chunk().map(|length| 4 + u32::from_be_bytes(*length) as usize)
                 && received.len() >= length
             {
-                let frame =
-                    pass(self, received.split_to(length).freeze()).expect("a frame that the line can read");
-                to.write_all(&frame).await?;
+                let frame = received.split_to(length).freeze();
+                if are_requests && let Some(delay) = self.take_delay(&frame) {
+                    sleep(delay).await;
+                }
+                let frame = if are_requests { self.on_request(frame) } else { self.on_response(frame) };
+                to.write_all(&frame.expect("a frame that the line can read")).await?;
             }
             if !is_open {
                 return Ok(());
@@ -256,11 +310,27 @@ impl Connection {
         }
     }
 
+    /// How long this request is held. Applications never compress, so their values show in it.
+    fn take_delay(&self, frame: &[u8]) -> Option<Duration> {
+        let mut delays = self.lines.delays.borrow_mut();
+        let delay = *delays.get(&self.site)?;
+        frame.windows(VALUE_PREFIX.len()).find(|part| *part == VALUE_PREFIX.as_bytes())?;
+        delays.remove(&self.site);
+        self.lines.late_arrival.update(|latest| latest.max(Some(Instant::now() + delay)));
+        Some(delay)
+    }
+
     fn on_request(&self, frame: Bytes) -> Result<Bytes> {
         let mut header = frame.slice(4..);
         let (api, version, correlation_id) =
             (ApiKey(header.try_get_i16()?), header.try_get_i16()?, header.try_get_i32()?);
         self.lines.traffic.borrow_mut().count(self.from, self.site, api, &frame);
+        let (frame, of_node) = match &self.node {
+            Some(node) => node.intercept(api, Call::new(version, correlation_id, frame))?,
+            None => (frame, None),
+        };
+        // The front may have replaced the request.
+        let (api, version) = (ApiKey(frame.slice(4..).try_get_i16()?), frame.slice(6..).try_get_i16()?);
         let (frame, patch) = match (self.from, api) {
             (Process::Gateway(gateway), ApiKey::PRODUCE) => {
                 let patch = self.lines.forwarded.note(gateway, self.site, version, &frame)?;
@@ -269,15 +339,12 @@ impl Connection {
             (Process::Gateway(_), _) => (frame, None),
             _ => self.lines.refusals[&self.site].intercept(api, version, correlation_id, frame)?,
         };
-        self.patches.borrow_mut().extend(patch.map(|patch| (correlation_id, patch)));
+        self.patches.borrow_mut().insert(correlation_id, patch.into_iter().chain(of_node).collect());
         Ok(frame)
     }
 
     fn on_response(&self, frame: Bytes) -> Result<Bytes> {
-        let patch = self.patches.borrow_mut().remove(&frame.slice(4..).try_get_i32()?);
-        match patch {
-            Some(patch) => patch(frame),
-            None => Ok(frame),
-        }
+        let patches = self.patches.borrow_mut().remove(&frame.slice(4..).try_get_i32()?);
+        patches.into_iter().flatten().try_fold(frame, |frame, patch| patch(frame))
     }
 }

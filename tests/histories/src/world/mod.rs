@@ -5,6 +5,7 @@ pub(crate) mod certificates;
 mod files;
 mod forwarded;
 mod lines;
+mod nodes;
 mod real;
 mod refusal;
 mod simulated;
@@ -18,16 +19,17 @@ use anyhow::{Context, Result, bail};
 use strait_client::{ClientConfig, Cluster, SaslConfig, Secret, SecretSource};
 use strait_replicator::HookEvent;
 use strait_test_registry::Registry;
+use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use files::{Addresses, LARGEST_BATCH_BYTES, daemon_principal};
+pub(crate) use files::{APPROVER, Addresses, LARGEST_BATCH_BYTES, OPERATOR, daemon_principal, token_of};
 pub(crate) use forwarded::Reply;
-pub(crate) use lines::Lines;
+pub(crate) use lines::{Lines, VALUE_PREFIX};
 pub(crate) use real::Real;
 pub(crate) use simulated::Simulated;
 
 use self::balancer::Balancer;
-use crate::history::{Authorizer, Disk, Process, Setup, Signal, Site};
+use crate::history::{Authorizer, Disk, Election, Process, Setup, Signal, Site};
 
 /// How long a process may take to start or to stop. Only Apache Kafka on a busy machine comes near it.
 const PROCESS_LIMIT: Duration = Duration::from_secs(120);
@@ -67,6 +69,7 @@ pub(crate) struct World {
     pub(crate) registries: BTreeMap<Site, Registry>,
     machines: Box<dyn Machines>,
     has_logins: bool,
+    tokens_folder: Option<TempDir>,
     states: BTreeMap<Process, State>,
     silent_gateways: BTreeSet<usize>,
     /// A super user's connections to each running broker, which do not pass the lines.
@@ -91,6 +94,7 @@ impl World {
             addresses,
             machines,
             has_logins: setup.authorizer != Authorizer::None,
+            tokens_folder: setup.needs_approval().then(files::write_tokens).transpose()?,
             states: (0..setup.daemons).map(|number| (Process::Daemon(number), State::Ended)).collect(),
             registries: BTreeMap::new(),
             admins: BTreeMap::new(),
@@ -141,6 +145,10 @@ impl World {
 
     pub(crate) fn admins(&self) -> &BTreeMap<Site, Cluster> {
         &self.admins
+    }
+
+    pub(crate) fn has_tokens(&self) -> bool {
+        self.tokens_folder.is_some()
     }
 
     pub(crate) fn has(&self, process: Process) -> bool {
@@ -259,6 +267,14 @@ impl World {
         Ok(())
     }
 
+    /// Returns whether the cluster is running, and can have another election.
+    pub(crate) async fn elect(&self, site: Site, election: Election) -> Result<bool> {
+        match (self.lines.nodes.get(&site), self.admin(site)) {
+            (Some(nodes), Some(admin)) => nodes.elect(admin, election).await,
+            _ => Ok(false),
+        }
+    }
+
     /// Has no effect unless the cluster is running.
     pub(crate) fn snapshot(&mut self, site: Site) -> Result<()> {
         if self.admins.contains_key(&site) { self.machines.snapshot(site) } else { Ok(()) }
@@ -267,7 +283,13 @@ impl World {
     /// Writes the configuration file of every daemon, with these tables as its flows. An invalid file is not written.
     pub(crate) fn configure(&mut self, setup: &Setup, flows: &[serde_json::Value]) -> Result<()> {
         for number in 0..setup.daemons {
-            let text = files::daemon_file(setup, self.addresses, number, flows)?;
+            let text = files::daemon_file(
+                setup,
+                self.addresses,
+                number,
+                flows,
+                self.tokens_folder.as_ref().map(TempDir::path),
+            )?;
             files::parse_daemon_file(&text).map_err(anyhow::Error::msg)?;
             self.machines.write_file(number, &text)?;
         }

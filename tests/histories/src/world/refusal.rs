@@ -54,7 +54,9 @@ const FIRST_VERSION_WITH_TOPIC_IDS: i16 = 13;
 /// Changes the frame of a response.
 pub(super) type Patch = Box<dyn FnOnce(Bytes) -> Result<Bytes>>;
 /// The frame for the broker, and what happens to its response.
-type Intercepted = (Bytes, Option<Patch>);
+pub(super) type Intercepted = (Bytes, Option<Patch>);
+/// Chooses partitions by the name or the id of their topic, and by their number.
+type Choice = Box<dyn Fn(&str, Uuid, i32) -> bool>;
 type TopicNames = Rc<RefCell<BTreeMap<Uuid, String>>>;
 
 struct InForce {
@@ -62,6 +64,8 @@ struct InForce {
     until: Option<Instant>,
     has_refused: Cell<bool>,
     names: TopicNames,
+    /// Takes the place of the refusal's topic.
+    choice: Option<Choice>,
 }
 
 impl InForce {
@@ -71,6 +75,9 @@ impl InForce {
 
     /// Whether this partition is refused. Newer requests name a topic by its id alone.
     fn refuses(&self, name: &str, id: Uuid, partition: i32) -> bool {
+        if let Some(choice) = &self.choice {
+            return choice(name, id, partition);
+        }
         let topic = Topic::named(self.names.borrow().get(&id).map_or(name, String::as_str));
         let is_of_whole_topic = self.refusal.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED.0;
         let refuses = self
@@ -102,7 +109,13 @@ impl Refusals {
     pub(super) fn add(&self, refusal: Refusal) {
         let until = refusal.seconds.map(|seconds| Instant::now() + Duration::from_secs(seconds));
         let names = Rc::clone(&self.names);
-        self.all.borrow_mut().push(Rc::new(InForce { refusal, until, has_refused: Cell::new(false), names }));
+        self.all.borrow_mut().push(Rc::new(InForce {
+            refusal,
+            until,
+            has_refused: Cell::new(false),
+            names,
+            choice: None,
+        }));
     }
 
     pub(super) fn clear(&self) {
@@ -120,7 +133,7 @@ impl Refusals {
         correlation_id: i32,
         frame: Bytes,
     ) -> Result<Intercepted> {
-        let call = Call { version, correlation_id, frame, takes_effect: false };
+        let call = Call::new(version, correlation_id, frame);
         let mut all = self.all.borrow_mut();
         all.retain(|one| !one.is_over());
         match (all.iter().find(|one| one.refusal.api_key == api.0), api, self.missing_calls) {
@@ -161,23 +174,27 @@ fn keys_of(calls: Calls) -> &'static [ApiKey] {
     }
 }
 
-struct Call {
+pub(super) struct Call {
     version: i16,
     correlation_id: i32,
-    frame: Bytes,
+    pub(super) frame: Bytes,
     /// Whether the broker gets the request unchanged, whatever the daemon is told.
     takes_effect: bool,
 }
 
 impl Call {
-    fn request<R: Request>(&self) -> Result<R> {
+    pub(super) fn new(version: i16, correlation_id: i32, frame: Bytes) -> Self {
+        Self { version, correlation_id, frame, takes_effect: false }
+    }
+
+    pub(super) fn request<R: Request>(&self) -> Result<R> {
         let mut input = Decoder::new(self.frame.slice(4..));
         decode_request_header(&mut input, |_, version| version >= R::FLEXIBLE_FROM)?;
         Ok(R::decode(self.version, &mut input)?)
     }
 
     /// Replaces the request by the part of it that is not refused.
-    fn with_request<R: Request>(self, request: &R) -> Result<Self> {
+    pub(super) fn with_request<R: Request>(self, request: &R) -> Result<Self> {
         if self.takes_effect {
             return Ok(self);
         }
@@ -188,7 +205,10 @@ impl Call {
     }
 
     /// Passes the request on, and changes the broker's response.
-    fn patch<R: Request>(self, change: impl FnOnce(&mut R::Response) + 'static) -> Result<Intercepted> {
+    pub(super) fn patch<R: Request>(
+        self,
+        change: impl FnOnce(&mut R::Response) + 'static,
+    ) -> Result<Intercepted> {
         let Self { version, correlation_id, frame, .. } = self;
         let patch = move |answered: Bytes| {
             let (_, mut response) = response_body::<R>(answered.slice(4..), version)?;
@@ -228,6 +248,14 @@ fn refuse_creation(call: Call, code: i16) -> Result<Intercepted> {
             (one.name, one.error_code) = (topic.name, code);
         }
     })
+}
+
+/// Answers as a broker does that leads only the other partitions.
+pub(super) fn refuse_as_follower(api: ApiKey, call: Call, choice: Choice) -> Result<Intercepted> {
+    let error_code = ErrorCode::NOT_LEADER_OR_FOLLOWER.0;
+    let refusal = Refusal { api_key: api.0, error_code, takes_effect: false, topic: None, seconds: None };
+    let (has_refused, names) = Default::default();
+    refuse(api, call, Rc::new(InForce { refusal, until: None, has_refused, names, choice: Some(choice) }))
 }
 
 fn refuse(api: ApiKey, call: Call, in_force: Rc<InForce>) -> Result<Intercepted> {

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use tokio::sync::Notify;
 
 use super::Machines;
-use super::files::{Addresses, broker_properties, gateway_file, parse_daemon_file};
+use super::files::{Addresses, broker_properties, gateway_file, parse_daemon_file, temporary_folder};
 use crate::history::{Disk, Process, Setup, Signal, Site, Topic};
 
 /// A broker's logs, and the real folder in which it keeps its ids.
@@ -74,11 +74,7 @@ pub(crate) struct Simulated {
 
 impl Simulated {
     pub(crate) fn new(setup: &Setup, addresses: Addresses) -> Result<Self> {
-        // A broker flushes the file with its ids, which takes long on a real disk.
-        // The name's random part follows from the seed. If the name were taken, drawing another would change the whole run.
-        let prefix = format!("strait-{:010}-", std::process::id());
-        let folder =
-            TempDir::with_prefix_in(&prefix, "/dev/shm").or_else(|_| TempDir::with_prefix(&prefix))?;
+        let folder = temporary_folder()?;
         let (disks, snapshots, files, running, heard) = Default::default();
         Ok(Self {
             setup: setup.clone(),

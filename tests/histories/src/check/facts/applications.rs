@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
-use super::{LogId, RecordId};
+use super::RecordId;
 use crate::check::acl;
-use crate::history::{Pair, Site, User};
+use crate::history::{Site, User};
 
 #[derive(Clone, Debug)]
 pub(crate) struct TopicFacts {
@@ -19,12 +19,6 @@ pub(crate) struct TopicFacts {
     pub(crate) changed_at: Option<Duration>,
     /// Where and when it was deleted, unless something has happened since that may rightly bring it back.
     pub(crate) deleted: Option<(Site, Duration)>,
-    /// An operator has taken it out of a flow while its clients were away, so no move follows its deletion.
-    pub(crate) is_deselected: bool,
-    /// The held flows whose targets have lost its removal, so that Strait takes it for moved. Adding it again has brought a warning.
-    pub(crate) awaited_by: BTreeSet<Pair>,
-    /// Applications have deleted it at least once.
-    pub(crate) was_deleted: bool,
     /// The cluster that its consumers have left, if their last move was a failover.
     pub(crate) failed_over_from: Option<Site>,
     /// When a flow was last seen copying it.
@@ -63,8 +57,4 @@ pub(crate) struct Reader {
     pub(crate) resumed_at: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
-    /// The records that existed when a report said that the group was not moved, or that its cluster lacked when it arrived there.
-    pub(crate) may_miss: BTreeSet<RecordId>,
-    /// The offsets between the end of each log and the group's commit, when a report said that the group could not be rewound.
-    pub(crate) not_rewound: BTreeMap<LogId, std::ops::Range<i64>>,
 }

@@ -26,6 +26,11 @@ impl Calm {
         self.since = is_calm.then(|| self.since.unwrap_or(now));
     }
 
+    /// A cluster has lost what was synced to it.
+    pub(crate) fn forget_sync(&mut self) {
+        *self = Self::default();
+    }
+
     pub(crate) fn has_lasted(&self, time: Duration, now: Duration) -> bool {
         self.since.is_some_and(|since| now >= since + time)
     }

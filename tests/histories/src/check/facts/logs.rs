@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use crate::check::Excuse;
 use crate::history::{Site, Topic};
 
 /// The place of a record in `Facts::records`. The record carries it in a header.
@@ -74,25 +75,35 @@ pub(crate) struct Written {
     pub(crate) is_tombstone: bool,
     /// A flow with a filter drops it.
     pub(crate) is_private: bool,
-    /// No cluster has to have it, for example because its topic was deleted.
-    pub(crate) is_optional: bool,
-    /// It may have been destroyed where Strait could not see it.
+    /// Only east accepts it.
+    pub(crate) is_oversized: bool,
+    /// Applications have deleted its topic since.
+    pub(crate) is_deleted: bool,
+    /// Somebody has deleted it on purpose where its applications were working.
+    pub(crate) is_erased: bool,
+    /// Its producer has written to a remote topic, before any move.
+    pub(crate) is_at_standby: bool,
+    /// Only `excuses.rs` adds to them.
+    pub(in crate::check) excuses: BTreeSet<Excuse>,
+    /// The operator has let a flow start behind it or start over, or it may have been copied and deleted between two looks.
     pub(crate) may_vanish: bool,
     /// A daemon has had time to ask for the end of its log.
     pub(crate) was_measurable: bool,
     /// An operator has asked for it to be copied again.
     pub(crate) may_repeat: bool,
-    /// The clusters that have lost it, and that nothing is meant to refill.
+    /// The clusters at which nobody wants it, or which have lost it while they were active.
     pub(crate) not_expected_at: BTreeSet<Site>,
     /// The clusters that had it when their log was deleted on purpose.
     pub(crate) deleted_at: BTreeSet<Site>,
     /// The clusters that may have lost it in another way, such as by damage or retention.
     pub(crate) destroyed_at: BTreeSet<Site>,
+    /// Those of them at which the end of its log, or all of it, may have gone.
+    pub(crate) lost_at: BTreeSet<Site>,
 }
 
 impl Written {
     pub(crate) fn new(topic: Topic, log: LogId, stay: u32, at: Duration) -> Self {
-        let (offset, key, is_tombstone, is_private, is_optional, may_vanish, may_repeat, not_expected_at) =
+        let (offset, key, is_tombstone, is_private, excuses, may_vanish, may_repeat, not_expected_at) =
             Default::default();
         Self {
             topic,
@@ -105,12 +116,17 @@ impl Written {
             key,
             is_tombstone,
             is_private,
-            is_optional,
+            is_oversized: false,
+            is_deleted: false,
+            is_erased: false,
+            is_at_standby: false,
+            excuses,
             may_vanish,
             may_repeat,
             not_expected_at,
             deleted_at: BTreeSet::new(),
             destroyed_at: BTreeSet::new(),
+            lost_at: BTreeSet::new(),
         }
     }
 

@@ -21,8 +21,8 @@ pub(crate) use self::logs::{Entry, Fate, Log, LogId, RecordId, Written};
 pub(crate) use self::status::Named;
 use self::status::Status;
 use super::schemas::SchemaFacts;
-use super::{Circumstance, Failure, FlowStatus};
-use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
+use super::{Circumstance, Excuse, Failure, Symptom};
+use crate::history::{Authorizer, Group, Pair, Setup, Site, Topic, User};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
@@ -31,6 +31,8 @@ pub(crate) struct Facts {
     /// The time of the last look, since the history began.
     pub(crate) now: Duration,
     pub(crate) circumstances: BTreeSet<Circumstance>,
+    /// Those that have been granted for anything.
+    pub(crate) excuses: BTreeSet<Excuse>,
     pub(crate) calm: Calm,
     /// Like `calm`, but not ended by the trouble of `troubled_topics`.
     pub(crate) calm_elsewhere: Calm,
@@ -63,6 +65,16 @@ pub(crate) struct Facts {
 
     pub(crate) status: Status,
     pub(crate) named: BTreeSet<Named>,
+    /// For each entry of a ledger: its own time, and how many records had been written when it was first seen.
+    pub(in crate::check) named_at: BTreeMap<Named, (i64, usize)>,
+    /// The entries that were still waiting for a person when Strait last listed them.
+    pub(crate) open: BTreeSet<Named>,
+    /// The source logs for which a flow has a position, so that it can tell what is deleted there.
+    pub(crate) followed: BTreeSet<LogId>,
+    /// Where each log ended at the last look during which a cluster was refusing requests.
+    pub(in crate::check) refused_until: BTreeMap<LogId, i64>,
+    /// Since when each log has been wrong in each way, while nothing kept Strait from noticing.
+    pub(in crate::check) wrong_since: BTreeMap<(LogId, Symptom), Duration>,
     /// The offsets of which a report has said that groups continue after them. They must still be copied.
     pub(crate) passed_by_groups: BTreeSet<Named>,
     /// The groups that a running move has sent on before their offsets, each with its `known_since` or `resumed_at`. The report decides whether
@@ -72,26 +84,16 @@ pub(crate) struct Facts {
     pub(crate) refused_commits: Vec<(Site, Option<Topic>, SystemTime)>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
-    /// The clusters of two-way pairs about which a report has said that their lost records are not restored.
-    unrestored: BTreeSet<Site>,
     /// The logs from which records were deleted before Strait had had time to look at them.
     pub(in crate::check) hastily_deleted: BTreeSet<LogId>,
-    /// The targets to which Strait may copy a record twice, because it was told to or has said so.
-    pub(crate) may_repeat_at: BTreeSet<Site>,
     /// The flows that have ever copied without a producer id.
     pub(crate) anonymous_flows: BTreeSet<Pair>,
     /// The flows for which the operator has given up equal offsets on Strait's advice.
     pub(crate) without_equal_offsets: BTreeSet<Pair>,
-    /// For how many seconds each cluster has appended batches and then answered with an error.
-    pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have lost data.
     pub(crate) damaged: BTreeSet<Site>,
-    /// Those of them whose damage was not limited to one topic of the applications.
-    pub(crate) wholly_damaged: BTreeSet<Site>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
-    /// The flows whose clients have failed over to such a cluster.
-    pub(crate) failovers_to_rebuilt: BTreeSet<Pair>,
     /// The clusters that have returned empty, with either id.
     pub(crate) wiped: BTreeSet<Site>,
     /// The clusters that may store the record of a move, because they have run beside a daemon since clients first moved.
@@ -103,6 +105,8 @@ pub(crate) struct Facts {
     /// The clusters that have rightly caused a warning of a split brain without a planned stray write: after clients had left, a producer
     /// has aborted a transaction there, or one that outlasted a failover has written there.
     pub(crate) late_writes_at: BTreeSet<Site>,
+    /// The remote topics whose retention somebody has shortened.
+    pub(crate) short_kept: BTreeSet<(Site, Topic)>,
     pub(crate) has_warned_of_split_brain: bool,
     pub(crate) has_restarted_broker: bool,
     /// A failover came before any flow had seen one of the topics, whose offsets therefore could not jump.
@@ -123,9 +127,6 @@ impl Facts {
             is_closed: false,
             changed_at: None,
             deleted: None,
-            is_deselected: false,
-            awaited_by: BTreeSet::new(),
-            was_deleted: false,
             failed_over_from: None,
             copied_at: None,
             reset_at: None,
@@ -171,28 +172,27 @@ impl Facts {
             acls: BTreeMap::new(),
             status: Status::default(),
             named: BTreeSet::new(),
+            named_at: BTreeMap::new(),
+            open: BTreeSet::new(),
+            followed: BTreeSet::new(),
+            refused_until: BTreeMap::new(),
+            wrong_since: BTreeMap::new(),
+            excuses: BTreeSet::new(),
             passed_by_groups: BTreeSet::new(),
             damaged: BTreeSet::new(),
-            wholly_damaged: BTreeSet::new(),
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
             notes: BTreeSet::new(),
-            unrestored: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
-            may_repeat_at: flows()
-                .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
-                .map(|flow| flow.pair.target)
-                .collect(),
             anonymous_flows: flows().filter(|flow| flow.is_anonymous()).map(|flow| flow.pair).collect(),
-            unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
-            failovers_to_rebuilt: BTreeSet::new(),
             wiped: BTreeSet::new(),
             aware_of_moves: BTreeSet::new(),
             have_daemons_forgotten_moves: false,
             aware_in_snapshot: BTreeSet::new(),
             late_writes_at: BTreeSet::new(),
+            short_kept: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
             has_missed_topic: false,
@@ -209,13 +209,29 @@ impl Facts {
         self.circumstances.contains(&circumstance)
     }
 
-    pub(in crate::check) fn has_log(&self, site: Site, topic: Topic) -> bool {
-        self.logs.keys().any(|log| log.site == site && log.is_of(topic))
-    }
-
     pub(crate) fn disturb(&mut self) {
         self.calm.note(false, self.now);
         self.calm_elsewhere.note(false, self.now);
+        self.wrong_since.clear();
+    }
+
+    /// A cluster is refusing requests, so a flow without a producer id adds a copy with each retry.
+    pub(crate) fn note_refusing(&mut self) {
+        let ends = self.logs.iter().filter_map(|(id, log)| Some((id.clone(), log.entries.last()?.offset)));
+        self.refused_until.extend(ends);
+    }
+
+    /// Takes in a loss or a difference that Strait lists. It cannot be about records that are written later.
+    pub(crate) fn note_listed(&mut self, named: Named, at_ms: i64, is_open: bool) {
+        if self.named_at.get(&named).is_none_or(|(earlier_ms, _)| *earlier_ms < at_ms) {
+            self.named_at.insert(named.clone(), (at_ms, self.records.len()));
+        }
+        match is_open {
+            true => self.open.insert(named.clone()),
+            false => self.open.remove(&named),
+        };
+        self.named.insert(named);
+        self.circumstances.insert(Circumstance::Loss);
     }
 
     /// Notes whether the daemons can ask all clusters for their ends.
@@ -246,12 +262,16 @@ impl Facts {
         (state.changed_at, state.deleted) = (Some(now), None);
     }
 
-    /// Applications have deleted the topic, so nothing is promised about its records.
-    pub(crate) fn forget_topic(&mut self, topic: Topic, now: Duration) {
+    /// Applications delete the topic where they work. Its copies elsewhere stay what they are.
+    pub(crate) fn delete_topic(&mut self, topic: Topic, now: Duration) {
         let state = self.topic(topic);
-        (state.changed_at, state.deleted) = (None, Some((state.producers_at, now)));
-        state.was_deleted = true;
-        self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
+        let site = state.producers_at;
+        (state.changed_at, state.deleted) = (None, Some((site, now)));
+        self.note_lost(site, topic);
+        self.each_record(Some(topic), |record| {
+            record.is_deleted = true;
+            record.not_expected_at.insert(site);
+        });
         // Kafka deletes the offsets of groups with their topic.
         self.readers
             .iter_mut()
@@ -260,79 +280,16 @@ impl Facts {
         self.stay += 1;
     }
 
-    /// Takes in the gaps and the other notes of a report of this flow.
-    pub(crate) fn note_report(&mut self, flow: Pair, notes: impl IntoIterator<Item = String>) {
-        for note in notes {
-            if note.starts_with("Strait does not restore lost records between") {
-                self.unrestored.insert(flow.source);
-            }
-            self.notes.insert(note);
-        }
-    }
-
-    /// The clusters at which a report has said that the topic's records may expire early, after a cluster had refused requests.
-    pub(crate) fn with_shorter_retention(&self, topic: Topic) -> BTreeSet<Site> {
-        use strum::VariantArray;
-        let is_named = |site: &&Site| {
-            self.notes.iter().any(|note| {
-                let topics = note.split_once("compare the configs of ").map_or("", |(_, topics)| topics);
-                note.starts_with(&format!("{site} may delete records sooner"))
-                    && topics.split(", ").any(|name| Topic::named(name) == Some(topic))
-            })
-        };
-        Site::VARIANTS.iter().filter(is_named).filter(|_| self.has(Circumstance::Refusal)).copied().collect()
-    }
-
-    /// Groups arrive at a cluster of a two-way pair, which cannot give them the records of its own that it has lost for good.
-    pub(crate) fn excuse_unrestored(&mut self, topic: Topic, site: Site) {
-        if !self.unrestored.contains(&site) {
-            return;
-        }
-        let lost = self.records.iter().enumerate().filter(|(id, record)| {
-            let is_kept = self.logs.get(&record.log).is_some_and(|log| log.records().any(|kept| kept == *id));
-            record.log.site == site && record.destroyed_at.contains(&site) && !is_kept
+    /// A cluster may lose any of its records of this topic, so that their offsets can be used again.
+    pub(crate) fn note_lost(&mut self, site: Site, topic: Topic) {
+        self.each_record(Some(topic), |record| {
+            record.destroyed_at.insert(site);
+            record.lost_at.insert(site);
         });
-        let lost = BTreeSet::from_iter(lost.map(|(id, _)| id));
-        for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
-            reader.may_miss.extend(&lost);
-        }
-    }
-
-    /// Whether the flow still rests, and takes the topic for moved because its target has lost the topic's removal.
-    pub(in crate::check) fn is_awaited(&self, topic: Topic, flow: Pair) -> bool {
-        self.topics[&topic].awaited_by.contains(&flow) && self.status.of(flow).all(FlowStatus::is_resting)
-    }
-
-    /// A cluster loses its copy of a topic that was deleted, and keeps the offsets that were synced to it. Kafka has deleted those at
-    /// the source, so no sync can correct them.
-    pub(crate) fn excuse_orphaned_offsets(&mut self, topic: Topic, site: Site) {
-        let synced = self.committed.keys().filter(|(_, log)| log.site == site && log.is_of(topic));
-        for (group, _) in synced.filter(|_| self.topics[&topic].was_deleted) {
-            if let Some(reader) = self.readers.get_mut(&(*group, topic)) {
-                reader.may_skip |= reader.committed.is_none();
-            }
-        }
-    }
-
-    /// A damaged cluster may hold an outdated offset of a group that a report names as not moved, or as not rewound.
-    pub(crate) fn excuse_named_groups(&mut self, gaps: &[String]) {
-        let gaps = if self.has(Circumstance::Damage) { gaps } else { &[] };
-        for ((group, topic), reader) in &mut self.readers {
-            let mut named = gaps.iter().filter_map(|gap| gap.strip_prefix(&format!("group {group} ")));
-            if named.clone().any(|gap| gap.starts_with("was not moved") && gap.contains(&format!("{topic}-")))
-            {
-                let logs = self.logs.iter().filter(|(id, _)| id.is_of(*topic));
-                reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
-            }
-            if named.any(|gap| gap.ends_with("Strait could not rewind it")) {
-                let of_group =
-                    self.committed.iter().filter(|((of, log), _)| of == group && log.is_of(*topic));
-                reader.not_rewound.extend(of_group.filter_map(|((_, log), committed)| {
-                    let end = self.logs.get(log)?.entries.last().map_or(0, |last| last.offset + 1);
-                    Some((log.clone(), end..*committed))
-                }));
-            }
-        }
+        self.excuse_records(Excuse::GoneBeforeRead, |record| {
+            record.topic == topic && record.log.site == site
+        });
+        self.followed.retain(|log| !log.is_of(topic));
     }
 
     /// Daemons learn of moves from the running clusters that store them, and pass them on to the others.
@@ -344,20 +301,12 @@ impl Facts {
         }
     }
 
-    /// No cluster and no daemon knows of any move, so applications begin at east again.
-    pub(crate) fn forget_moves(&mut self) {
-        for state in self.topics.values_mut() {
-            (state.producers_at, state.consumers_at) = (Site::East, Site::East);
-        }
-        (self.moved, self.arrived_by, self.strayed) = Default::default();
-    }
-
-    /// The records that a cluster has of this topic are about to be deleted.
-    pub(crate) fn note_deletion(&mut self, site: Site, topic: Topic) {
-        let logs = self.logs.iter().filter(|(id, _)| id.site == site && id.is_of(topic));
-        for (id, log) in logs {
-            log.records().for_each(|record| _ = self.records[record].deleted_at.insert(site));
-            if !log.records().all(|record| self.calm.has_synced(self.records[record].at)) {
+    /// The records that a log has below this offset are about to be deleted.
+    pub(crate) fn note_deletion(&mut self, id: &LogId, until: i64) {
+        let entries = self.logs.get(id).into_iter().flat_map(|log| &log.entries);
+        for record in entries.filter(|entry| entry.offset < until).filter_map(|entry| entry.record) {
+            self.records[record].deleted_at.insert(id.site);
+            if !self.calm.has_synced(self.records[record].at) {
                 self.hastily_deleted.insert(id.clone());
             }
         }
@@ -382,28 +331,6 @@ impl Facts {
         next.take(unseen.unwrap_or(0)).for_each(|(_, record)| record.may_vanish = true);
     }
 
-    /// A cluster loses its records of `only` one topic or of all, or a failover leaves it. No look can find the stray records that it
-    /// has just accepted.
-    pub(crate) fn forget_unseen_strays(&mut self, site: Site, only: Option<Topic>) {
-        const LOOK_TIME: Duration = Duration::from_secs(4);
-        let mut strays = self.records.iter().filter(|record| {
-            record.is_optional && record.log.site == site && record.fate == Fate::Acknowledged
-        });
-        let has_just_strayed = |record: &Written| {
-            record.at + LOOK_TIME > self.now && only.is_none_or(|only| only == record.topic)
-        };
-        if strays.all(has_just_strayed) {
-            self.strayed.retain(|flow| flow.source != site);
-        }
-    }
-
-    /// Kafka does not list a topic that Strait may not describe, so a move cannot know of one that was never copied to its destination.
-    pub(crate) fn excuse_unseen_topic(&mut self, topic: Topic, destination: Site) {
-        if !self.has_log(destination, topic) {
-            self.each_record(Some(topic), |record| _ = record.not_expected_at.insert(destination));
-        }
-    }
-
     /// A failover does not wait for consumers, and no move follows a commit that they make at the lost cluster afterwards.
     pub(crate) fn note_commit(&mut self, (group, topic): (Group, Topic), site: Site, at: Duration) {
         if self.topics[&topic].failed_over_from != Some(site) {
@@ -411,54 +338,9 @@ impl Facts {
         }
     }
 
-    /// A failover cannot bring the ACLs, offsets and deletions from just before it.
-    pub(crate) fn forget_unsynced(&mut self, topic: Topic, left: Site) {
-        let calm = self.calm;
-        let state = self.topic(topic);
-        if state.changed_at.is_some() && state.copied_at.is_none() {
-            let rights = state.rights.iter().map(|(user, right)| ((left, *user), *right));
-            state.rights_left_behind.extend(rights);
-            self.has_missed_topic = true;
-        }
-        self.topic(topic).deleted.take_if(|(_, at)| !calm.has_synced(*at));
-        self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
-        self.forget_unsynced_offsets(topic);
-    }
-
-    pub(crate) fn forget_unsynced_offsets(&mut self, topic: Topic) {
-        let calm = self.calm;
-        for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
-            reader.committed.take_if(|(at, _)| !calm.has_synced(*at));
-        }
-    }
-
-    /// Kafka has removed the offsets that were committed `until` this time, so nothing shows any more that their groups read those topics.
-    /// Later ones may be gone at the other cluster, where an offset that was synced earlier, and has not changed since, expires first.
-    pub(crate) fn expire_offsets(&mut self, until: Duration) {
-        for reader in self.readers.values_mut() {
-            if reader.committed.take().is_some_and(|(at, _)| at <= until) {
-                reader.known_since = None;
-            }
-        }
-    }
-
-    /// A group is invisible until its first join or commit, so a move that has looked for the last time before cannot bring it.
-    pub(crate) fn forget_unseen_offsets(&mut self, last_look: SystemTime) {
-        for ((_, topic), reader) in &mut self.readers {
-            let is_unseen = reader.known_since > Some(last_look);
-            reader.committed.take_if(|(_, site)| is_unseen && *site != self.topics[topic].consumers_at);
-        }
-    }
-
-    /// No move can bring a group that appears at the old side after it has last read the groups there, and that starts at the new one
-    /// at once.
-    pub(crate) fn excuse_unknown_groups(&mut self, last_read: SystemTime) {
-        self.early_starts.retain(|(known_since, _)| *known_since <= Some(last_read));
-    }
-
-    /// No move can bring the offsets of a group to a cluster that refuses them until its `last_attempt`. A report has named this group as
-    /// failed.
-    pub(crate) fn excuse_refused_group(&mut self, name: &str, site: Site, last_attempt: SystemTime) {
+    /// No move can bring the offsets of a group to a cluster that refuses them until its `last_attempt`. A report has rightly named
+    /// this group as failed.
+    pub(crate) fn note_refused_group(&mut self, name: &str, site: Site, last_attempt: SystemTime) {
         for ((group, topic), reader) in &mut self.readers {
             let is_refused = self.refused_commits.iter().any(|(at, only, until)| {
                 *at == site && only.is_none_or(|only| only == *topic) && *until >= last_attempt
@@ -472,53 +354,32 @@ impl Facts {
         }
     }
 
-    /// A cluster that has lost its data can give a new producer the id of one that is still running. It then takes a batch for a retry of the
-    /// other producer, and acknowledges it with the offset of a record that it still has.
-    fn is_taken_for_retry(&self, id: RecordId, offset: i64) -> bool {
-        let record = &self.records[id];
-        self.damaged.contains(&record.log.site)
-            && self.records.iter().any(|other| {
-                other.offset == Some(offset)
-                    && !other.deleted_at.contains(&other.log.site)
-                    && other.stay != record.stay
-                    && !other.may_vanish
-                    && other.log == record.log
-            })
-    }
-
     /// Notes what the producer was told about a record, and about its transaction if it has one.
     pub(crate) fn decide(&mut self, id: RecordId, offset: i64, fate: Fate) {
-        let is_swallowed = self.is_taken_for_retry(id, offset);
+        self.excuse_if_taken_for_retry(id, offset);
         let record = &mut self.records[id];
-        record.is_optional |= is_swallowed;
+        let site = record.log.site;
+        let has_been_left = self.topics[&record.topic].producers_at != site;
         // A request that was retried across damage gets its offset in the new log.
-        if record.offset.is_none_or(|earlier| earlier != offset)
-            && record.may_vanish
-            && record.destroyed_at.contains(&record.log.site)
-        {
+        let is_retried = record.offset != Some(offset) && record.lost_at.contains(&site);
+        if is_retried {
             record.stay = self.stay;
-            // If clients have left meanwhile, it is as stray as the later records of its producer.
-            if self.topics[&record.topic].producers_at != record.log.site {
-                record.is_optional = true;
-                self.circumstances.insert(Circumstance::StrayWrite);
-            }
         }
         // Without an authorizer, nothing stops a producer that was already at work when the others failed over.
         // With one, a source that returns accepts its records until Strait has closed it.
-        if record.offset.is_none()
+        let is_late = record.offset.is_none()
             && record.stay < self.stay
-            && self.topics[&record.topic].producers_at != record.log.site
-            && self.circumstances.contains(&Circumstance::Failover)
-        {
-            self.late_writes_at.insert(record.log.site);
-            if self.setup.authorizer == Authorizer::None {
-                record.is_optional = true;
-                self.circumstances.insert(Circumstance::StrayWrite);
-            }
-        }
+            && has_been_left
+            && self.circumstances.contains(&Circumstance::Failover);
         (record.offset, record.fate) = (Some(offset), fate);
         if fate == Fate::Acknowledged {
             self.seen.entry(record.log.clone()).or_default().insert((offset, id));
+        }
+        self.late_writes_at.extend(is_late.then_some(site));
+        let has_strayed = is_retried && has_been_left && self.has(Circumstance::Move);
+        if has_strayed || is_late && self.setup.authorizer == Authorizer::None {
+            self.excuse(Excuse::UnstoppableWriter, id);
+            self.circumstances.insert(Circumstance::StrayWrite);
         }
     }
 
@@ -584,7 +445,7 @@ impl Facts {
             .map(|(_, record)| *record)
     }
 
-    pub(in crate::check) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
+    pub(crate) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
         self.ever_at(log, 0..=i64::MAX)
     }
 
@@ -595,13 +456,6 @@ impl Facts {
             .keys()
             .flat_map(|log| self.ever_in(log).filter(|id| self.records[*id].log.site != log.site));
         copies.collect()
-    }
-
-    pub(in crate::check) fn named_records(&self) -> BTreeSet<RecordId> {
-        self.named
-            .iter()
-            .flat_map(|named| self.ever_at(&named.log, named.first_offset..=named.last_offset))
-            .collect()
     }
 
     /// Says which record this is, for the message of a failure.

@@ -110,7 +110,7 @@ fn the_old_cluster_may_acknowledge_only_while_a_failover_has_split_the_sites() {
         let id = write(&mut facts, East, LATER);
         assert_eq!(found(&facts), expected, "{operation} {cut_until}");
         note_explained(&mut facts);
-        assert_eq!(facts.records[id].is_optional, expected.is_empty());
+        assert_eq!(facts.records[id].is_optional(), expected.is_empty());
     }
 }
 
@@ -124,14 +124,14 @@ fn a_producer_keeps_its_order() {
 }
 
 #[test]
-fn only_a_lost_response_or_a_failover_doubles_a_batch() {
-    let doubled = &[Symptom::ProducerDoubled][..];
+fn a_batch_that_is_doubled_after_a_lost_response_or_a_failover_has_its_own_symptom() {
+    let (doubled, resent) = ([Symptom::ProducerDoubled], [Symptom::ResentBatchDoubled]);
     for (operation, outage, expected) in [
-        (Operation::Promote, Outage::Silent(0), &[][..]),
-        (Operation::Promote, Outage::Cut { gateway: 0, site: East }, &[]),
+        (Operation::Promote, Outage::Silent(0), resent),
+        (Operation::Promote, Outage::Cut { gateway: 0, site: East }, resent),
         (Operation::Promote, Outage::Silent(1), doubled),
         (Operation::Promote, Outage::Down(Process::Gateway(0)), doubled),
-        (Operation::Failover, Outage::Trouble, &[]),
+        (Operation::Failover, Outage::Trouble, resent),
     ] {
         let mut facts = switched(operation);
         let id = send(&mut facts, 5);

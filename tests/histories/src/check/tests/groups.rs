@@ -19,18 +19,6 @@ fn a_group_that_has_moved_continues_at_its_first_unread_record() {
 }
 
 #[test]
-fn a_lost_offset_is_excused_only_by_a_late_commit_of_the_same_group() {
-    for (group, expected) in [(Group::Billing, None), (Group::Search, Some(Symptom::GroupLostOffset))] {
-        let mut facts = healthy(Topic::Orders);
-        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
-        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
-        move_clients(&mut facts, Topic::Orders);
-        facts.notes.insert(format!("group {group} committed at east after its offsets were moved"));
-        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{group}");
-    }
-}
-
-#[test]
 fn an_early_start_is_excused_only_for_a_group_that_the_move_could_not_know() {
     let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
     for (known_since, last_read, is_excused) in [(9, None, false), (9, Some(10), false), (11, Some(10), true)]
@@ -57,28 +45,6 @@ fn a_removed_record_counts_as_a_reread_only_if_it_was_ahead_of_the_group() {
 }
 
 #[test]
-fn a_group_may_skip_only_the_new_records_below_an_offset_that_a_report_says_was_not_rewound() {
-    for (group, is_damaged, kept, is_excused) in [
-        ("billing", true, 0, true),
-        ("billing", true, 1, false),
-        ("search", true, 0, false),
-        ("billing", false, 0, false),
-    ] {
-        let mut facts = healthy(Topic::Orders);
-        facts.circumstances.extend(is_damaged.then_some(Circumstance::Damage));
-        facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
-        facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), 2);
-        set_log(&mut facts, East, 0, &ALL[..kept]);
-        facts.excuse_named_groups(&[format!(
-            "group {group} has members there, so Strait could not rewind it"
-        )]);
-        set_log(&mut facts, East, 0, ALL);
-        let has_skipped = symptoms(&facts).contains(&Symptom::GroupSkipped);
-        assert_eq!(has_skipped, !is_excused, "{group}, {kept} kept, with damage: {is_damaged}");
-    }
-}
-
-#[test]
 fn a_failed_group_is_excused_only_if_its_destination_has_refused_commits() {
     let at = |seconds| std::time::SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
     for (named, refusal, is_excused) in [
@@ -95,7 +61,7 @@ fn a_failed_group_is_excused_only_if_its_destination_has_refused_commits() {
         let early = check_start_of_read(&facts, Group::Billing, Topic::Orders, true).expect("an early start");
         facts.early_starts.push((None, early));
         facts.refused_commits.push(refusal);
-        facts.excuse_refused_group(named, West, at(10));
+        facts.note_refused_group(named, West, at(10));
         let expected =
             if is_excused { &[][..] } else { &[Symptom::GroupLostOffset, Symptom::GroupSentEarly] };
         assert_eq!(symptoms(&facts), expected, "{named}, {refusal:?}");
@@ -113,26 +79,6 @@ fn a_move_may_miss_only_a_group_that_appears_after_its_last_look() {
         move_clients(&mut facts, Topic::Orders);
         facts.forget_unseen_offsets(at(10));
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{known_since}");
-    }
-}
-
-#[test]
-fn only_a_ring_excuses_a_group_that_a_report_names_as_not_moved() {
-    for (is_ring, named, is_excused) in
-        [(true, "billing", true), (true, "search", false), (false, "billing", false)]
-    {
-        let mut facts = healthy(Topic::Orders);
-        let closing = Flow {
-            naming: Naming::Identity,
-            ..Flow::with_defaults(Pair { source: Site::North, target: East })
-        };
-        facts.setup.flows.extend(is_ring.then_some(closing));
-        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
-        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
-        move_clients(&mut facts, Topic::Orders);
-        facts.notes.insert(format!("group {named} was not moved to west: its offsets cannot be translated"));
-        let failure = check_start_of_read(&facts, Group::Billing, Topic::Orders, false);
-        assert_eq!(failure.is_none(), is_excused, "{is_ring}, {named}");
     }
 }
 
@@ -193,28 +139,12 @@ fn a_commit_at_the_cluster_that_clients_have_left_may_be_lost_only_after_a_failo
 }
 
 #[test]
-fn an_arriving_group_may_miss_only_the_lost_records_that_a_report_says_are_not_restored() {
-    for (source, site, expected) in [(East, East, &[2][..]), (West, East, &[]), (West, West, &[])] {
-        let mut facts = healthy(Topic::Orders);
-        facts.each_record(None, |record| record.destroyed_at.extend([East, West]));
-        set_log(&mut facts, East, 0, &[0, 1]);
-        facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
-        let flow = Pair { source, target: if source == East { West } else { East } };
-        facts.note_report(flow, ["Strait does not restore lost records between clusters".to_owned()]);
-        facts.excuse_unrestored(Topic::Orders, site);
-        let may_miss = &facts.readers[&(Group::Billing, Topic::Orders)].may_miss;
-        assert_eq!(Vec::from_iter(may_miss.iter().copied()), expected, "{source} {site}");
-    }
-}
-
-#[test]
 fn a_deleted_topic_excuses_only_a_group_whose_next_record_the_target_lacks() {
     for (deleted, committed, is_excused) in
         [(Topic::Orders, 0, true), (Topic::Orders, 1, false), (Topic::Events, 0, false)]
     {
         let mut facts = copied(Topic::Orders, &[1, 2]);
-        facts.forget_topic(deleted, Duration::ZERO);
-        facts.each_record(None, |record| record.is_optional = true);
+        facts.delete_topic(deleted, Duration::ZERO);
         facts.committed.insert((Group::Billing, log_id(East, Topic::Orders)), committed);
         assert_eq!(
             crate::check::health::lacks_translation(&facts, FLOW),
@@ -233,17 +163,5 @@ fn a_group_becomes_unknown_again_only_if_its_last_commit_has_expired() {
         reader.known_since = Some(std::time::SystemTime::UNIX_EPOCH);
         facts.expire_offsets(Duration::from_secs(10));
         assert_eq!(facts.readers[&(Group::Search, Topic::Orders)].known_since.is_some(), is_known);
-    }
-}
-
-#[test]
-fn a_synced_offset_is_orphaned_only_if_its_group_has_not_committed_since_a_deletion() {
-    for (was_deleted, has_committed) in [(true, false), (true, true), (false, false)] {
-        let (mut facts, reader) = (healthy(Topic::Orders), (Group::Billing, Topic::Orders));
-        facts.topic(Topic::Orders).was_deleted = was_deleted;
-        facts.readers.entry(reader).or_default().committed = has_committed.then_some((Duration::ZERO, East));
-        facts.committed.insert((Group::Billing, log_id(West, Topic::Orders)), 2);
-        facts.excuse_orphaned_offsets(Topic::Orders, West);
-        assert_eq!(facts.readers[&reader].may_skip, was_deleted && !has_committed);
     }
 }

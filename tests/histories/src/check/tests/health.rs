@@ -108,7 +108,7 @@ fn a_flow_names_the_cluster_at_which_the_clients_of_a_topic_work() {
 fn a_warning_stays_due_for_stray_records_that_were_there_long_enough() {
     for (lost_after_seconds, is_due) in [(3, false), (4, true)] {
         let mut facts = healthy(Topic::Orders);
-        facts.records[2].is_optional = true;
+        facts.excuse(Excuse::UnstoppableWriter, 2);
         facts.strayed.insert(FLOW);
         facts.now = Duration::from_secs(lost_after_seconds);
         facts.forget_unseen_strays(East, None);

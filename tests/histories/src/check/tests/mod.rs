@@ -7,6 +7,7 @@ mod moves;
 mod offsets;
 mod permissions;
 mod records;
+mod verdict;
 
 use std::time::Duration;
 
@@ -51,6 +52,8 @@ fn healthy(topic: Topic) -> Facts {
         missing_calls,
         allows_flush: true,
         has_hook: false,
+        has_three_brokers: false,
+        expires_producers_soon: false,
         catch_up: CatchUp::Never,
     });
     facts.note_created(topic, Duration::ZERO);
@@ -77,15 +80,17 @@ fn symptoms(facts: &Facts) -> Vec<Symptom> {
     check_always(facts).into_iter().chain(check_copies(facts)).map(|failure| failure.symptom).collect()
 }
 
+/// Lists these offsets of the source in the ledger, as accepted.
+fn list(facts: &mut Facts, reason: &str, (first_offset, last_offset): (i64, i64)) -> Named {
+    let (log, reason) = (log_id(East, facts.records[0].topic), Some(reason.to_owned()));
+    let named = Named { flow: FLOW, log, first_offset, last_offset, reason };
+    facts.note_listed(named.clone(), 0, false);
+    named
+}
+
 fn name_as_lost(facts: &mut Facts, offset: i64) {
-    let log = log_id(East, facts.records[0].topic);
-    facts.named.insert(Named {
-        flow: FLOW,
-        log,
-        first_offset: offset,
-        last_offset: offset,
-        reason: Some("retention_gap".to_owned()),
-    });
+    facts.records[offset as usize].destroyed_at.insert(East);
+    list(facts, "retention_gap", (offset, offset));
 }
 
 fn move_clients(facts: &mut Facts, topic: Topic) {
@@ -106,6 +111,6 @@ fn allow_writes(facts: &mut Facts, site: Site, permission: i8) {
 }
 
 fn show_flow(facts: &mut Facts, state: &str, last_error: Option<&str>) {
-    let flow = json!({ "source": "east", "target": "west", "state": state, "last_error": last_error, "partition_count": 1, "repeated_records_total": 0 });
+    let flow = json!({ "source": "east", "target": "west", "state": state, "last_error": last_error, "partition_count": 1 });
     facts.status.flows = vec![(0, serde_json::from_value(flow).expect("a status"))];
 }

@@ -68,41 +68,13 @@ fn a_failed_drill_may_block_a_healthy_move_only_if_the_operator_has_interrupted_
 }
 
 #[test]
-fn a_hidden_topic_is_excused_only_if_the_destination_has_no_copy_of_it() {
-    let mut facts = copied(Topic::Orders, &[0]);
-    facts.excuse_unseen_topic(Topic::Orders, West);
-    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
-    facts.set_logs(West, [].into());
-    facts.excuse_unseen_topic(Topic::Orders, West);
-    assert_eq!(symptoms(&facts), []);
-}
-
-#[test]
-fn a_count_may_leave_out_a_hidden_topic_only_if_it_was_never_copied() {
-    for (has_copy, hidden, is_wrong) in
-        [(false, &[Topic::Orders][..], false), (true, &[Topic::Orders], true), (false, &[], true)]
-    {
-        let mut facts = copied(Topic::Orders, &[]);
-        facts.logs.retain(|log, _| has_copy || log.site == East);
-        move_clients(&mut facts, Topic::Orders);
-        let before =
-            BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW)).without_unseen(&facts, hidden);
-        let operation =
-            json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
-        let report = json!({ "result": "passed", "operation": operation, "findings": { "unsent": [] } });
-        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
-        assert_eq!(!failures.is_empty(), is_wrong, "{has_copy} {hidden:?}");
-    }
-}
-
-#[test]
 fn only_a_deleted_record_that_has_come_back_may_lie_behind_the_reported_end() {
     for (is_deleted, is_two_way, is_wrong) in [(true, true, false), (true, false, true), (false, true, true)]
     {
         let mut facts = healthy(Topic::Orders);
         facts.circumstances.insert(Circumstance::DeletedTopic);
         facts.circumstances.extend(is_two_way.then_some(Circumstance::TwoWay));
-        facts.each_record(None, |record| record.is_optional = is_deleted);
+        facts.each_record(None, |record| record.is_deleted = is_deleted);
         let operation =
             json!({ "flow": "east--west", "kind": "promote", "state": "done", "options": {}, "steps": [] });
         let account = json!({ "topic": "orders", "partition": 0, "copied_until": 0, "end_offset": 0 });
@@ -143,28 +115,5 @@ fn a_restarted_daemon_passes_on_a_move_only_after_it_could_read_it() {
         facts.spread_moves(!is_restarted, &[].into());
         facts.spread_moves(true, &running.iter().copied().collect());
         assert_eq!(Vec::from_iter(facts.aware_of_moves), aware, "{is_restarted} {running:?}");
-    }
-}
-
-#[test]
-fn a_count_may_leave_out_a_topic_only_if_it_has_left_the_flow_and_the_report_says_so() {
-    for (is_deselected, named, is_wrong) in
-        [(true, "orders", false), (true, "events", true), (false, "orders", true)]
-    {
-        let mut facts = copied(Topic::Orders, &[0]);
-        move_clients(&mut facts, Topic::Orders);
-        facts.topic(Topic::Orders).is_deselected = is_deselected;
-        let before = BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW));
-        let operation =
-            json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
-        let notes = [format!("Strait has not counted the unsent records of remote topics: {named}")];
-        let findings = json!({ "unsent": [], "gaps": notes });
-        let report = json!({ "result": "incomplete", "operation": operation, "findings": findings });
-        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
-        assert_eq!(
-            failures.iter().any(|one| one.symptom == Symptom::WrongUnsentCount),
-            is_wrong,
-            "{is_deselected} {named}"
-        );
     }
 }

@@ -24,7 +24,7 @@ fn a_short_jump_is_excused_only_for_an_unseen_burst_in_a_partition_that_a_report
         facts.records[2].was_measurable = was_measurable;
         facts.records.push(Written::new(Topic::Orders, log_id(West, Topic::Orders), 1, Duration::ZERO));
         facts.decide(3, 2, Fate::Acknowledged);
-        facts.notes.insert(format!("{}: {named} (1)", crate::check::offsets::SHORT_JUMP));
+        facts.notes.insert(format!("{}: {named} (1)", crate::check::excuses::SHORT_JUMP));
         assert_eq!(crate::check::offsets::check(&facts).is_empty(), is_excused, "{named} {was_measurable}");
     }
 }

@@ -15,7 +15,9 @@ use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::check::{Arrival, Ending, Facts, Fate, LogId, RecordId, Sent, Transaction, Written};
+use crate::check::{
+    Arrival, Ending, Facts, Fate, LogId, RecordId, Sent, Transaction, UNCOMMITTED_READER, Written,
+};
 use crate::history::{Group, Topic};
 use crate::play::clients::{ID_HEADER, record_id};
 use crate::play::stage::Stage;
@@ -241,7 +243,6 @@ impl Clients {
         let common = [
             REQUEST_TIMEOUT,
             ("auto.offset.reset", "earliest"),
-            ("isolation.level", "read_committed"),
             ("allow.auto.create.topics", "false"),
             ("fetch.max.wait.ms", "2000"),
         ];
@@ -253,6 +254,7 @@ impl Clients {
         let group = Group::Billing.to_string();
         let mut consumer = self.consumer(&[
             ("group.id", &group),
+            ("isolation.level", "read_committed"),
             ("session.timeout.ms", "15000"),
             ("auto.commit.interval.ms", "2000"),
         ])?;
@@ -268,10 +270,10 @@ impl Clients {
     }
 
     pub(super) async fn read_alone(self: Rc<Self>) -> Result<()> {
-        let mut consumer = self.consumer(&[])?;
+        let mut consumer = self.consumer(&[("isolation.level", "read_uncommitted")])?;
         consumer.assign(&PARTITIONS.map(|(topic, partition)| (topic.to_string(), partition)))?;
         while self.may_read.get() {
-            self.poll(&mut consumer, "the consumer without a group").await;
+            self.poll(&mut consumer, UNCOMMITTED_READER).await;
         }
         Ok(())
     }
