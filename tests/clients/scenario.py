@@ -116,6 +116,7 @@ CHANGING = [
     Call("pause_topic", {"partitions": [0]}),
     Call("resume_topic", {"partitions": [0]}),
     Call("skip_records", {"partition": 0, "first_offset": 0, "last_offset": 0}, DRY),
+    Call("accept_losses", {"partitions": [0]}, DRY),
     Call("reset_topic", {"to": "earliest"}, DRY),
     Call("recopy_topic", query=DRY),
     Call("remove_topic"),

@@ -225,6 +225,22 @@ tests:
         exp_samples:
           - labels: '{flow="two-workers"}'
             value: 300
+  - name: StraitCopyDiffers
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="copy_differs", subject="missing_at_target"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="copy_differs", subject="missing_at_target"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitCopyDiffers", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitCopyDiffers", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west", kind="missing_at_target"}'
+            value: 1
   - name: StraitFailoverNotReady
     interval: 1m
     input_series:

@@ -231,6 +231,11 @@ fn a_mode_of_delivery_is_one_of_three() {
     );
     assert_refused(&format!("{GOOD}delivry = \"transactions\"\n"), &["delivry", "delivery"]);
     assert_accepted(&format!("{GOOD}delivery = \"transactions\"\nrename = \"identity\"\n"), &[]);
+    assert_accepted(&format!("{GOOD}delivery = \"transactions\"\noffsets = \"same\"\n"), &[]);
+    assert_refused(
+        &format!("{GOOD}delivery = \"at_least_once\"\noffsets = \"same\"\n"),
+        &["delivery", "same"],
+    );
     assert_accepted(&format!("{GOOD}delivery = \"at_least_once\"\nrename = \"identity\"\n"), &[]);
 }
 

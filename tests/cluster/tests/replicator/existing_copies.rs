@@ -8,7 +8,6 @@ use anyhow::Result;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::BaseRecord;
 use serde_json::json;
-use strait_cluster_tests::admin;
 use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::numbered::{expected, fill, values};
@@ -16,6 +15,7 @@ use strait_cluster_tests::strait::{Flow, Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
+use strait_cluster_tests::{admin, groups};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const IDENTITY: &str = "rename = \"identity\"";
@@ -24,6 +24,77 @@ static FIRST_MS: LazyLock<i64> = LazyLock::new(|| {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
     i64::try_from(now.as_millis()).expect("a time") - 60_000
 });
+
+#[test]
+fn the_keys_of_a_compacted_earlier_copy_are_compared() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (Kafka::start(OURS)?, Kafka::start(OURS)?);
+    let put = |kafka: &Kafka, topic: &str, numbers: &mut dyn Iterator<Item = i64>| -> Result<()> {
+        admin::create(kafka, topic, 1, &["cleanup.policy=compact"])?;
+        let mut writer = Writer::open(&kafka.address(), &[])?;
+        for number in numbers {
+            let key = number.to_string();
+            writer.send(
+                BaseRecord::to(topic).partition(0).key(&key).payload("value").timestamp(*FIRST_MS + number),
+            )?;
+        }
+        writer.flush().map(drop)
+    };
+    put(&east, "table", &mut (0..30_000))?;
+    put(&west, "east.table", &mut (-1..100).chain(110..29_900))?;
+    let mut strait =
+        Strait::start(world.folder(), &Plan::one_flow(&east.address(), &west.address(), "table"))?;
+    let expected = [json!(["missing_at_target", 100, 109]), json!(["kept_at_target", 0, 0])];
+    strait.wait_answer(&format!("/v1/flows/{FLOW}/ledger"), |ledger| {
+        let found = ledger["differences"].as_array().into_iter().flatten();
+        let found =
+            Vec::from_iter(found.map(|one| json!([one["reason"], one["first_offset"], one["last_offset"]])));
+        expected.iter().all(|one| found.contains(one))
+    })?;
+    Ok(())
+}
+
+/// No offset map covers these groups, and the earlier copy of `holed` lacks records that its group has not read.
+#[test]
+fn a_group_moves_into_an_earlier_copy_only_if_that_has_all_its_unread_records() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (Kafka::start(OURS)?, Kafka::start(OURS)?);
+    for (name, copied) in [("whole", [10..40, 40..900]), ("holed", [10..40, 45..900])] {
+        admin::create(&east, name, 1, &[])?;
+        admin::create(&west, name, 1, &[])?;
+        write(&east, name, "order", 0..1_000, None)?;
+        copied.into_iter().try_for_each(|numbers| write(&west, name, "order", numbers, None))?;
+    }
+    let plan = Plan::one_flow(&east.address(), &west.address(), "whole|holed").with(IDENTITY);
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    for name in ["whole", "holed"] {
+        strait.wait_partition(FLOW, (name, 0), "diverged", LIMIT)?;
+        strait.change("POST", &format!("/v1/flows/{FLOW}/topics/{name}/reset"), &json!({ "to": 900 }))?;
+    }
+    assert_values(&mut strait, &west, "whole", &expected("order", 10..1_000))?;
+    assert_values(
+        &mut strait,
+        &west,
+        "holed",
+        &[expected("order", 10..40), expected("order", 45..1_000)].concat(),
+    )?;
+    ["whole", "holed"].into_iter().try_for_each(|name| groups::commit(&east, name, &[(name, 0, 30)]))?;
+    strait.wait("a first offset at the target", LIMIT, |_| {
+        let offset = groups::committed(&west, "whole", &[("whole", 0)])?.into_values().next();
+        Ok(if offset == Some(20) { Attempt::Done(()) } else { Attempt::NotYet(format!("{offset:?}")) })
+    })?;
+    // Both copies begin ten records late, and the reset has not accepted the hole.
+    strait.wait_answer(&format!("/v1/flows/{FLOW}/ledger?topic=holed"), |ledger| {
+        ledger["differences"][0]["last_offset"] == 44
+    })?;
+    groups::commit(&east, "whole", &[("whole", 0, 35)])?;
+    let report = strait.operate(FLOW, "promote", &json!({ "force": true }))?;
+    assert_eq!(report["result"], "incomplete", "{report:#}");
+    for (name, offset) in [("whole", Some(25)), ("holed", None)] {
+        assert_eq!(groups::committed(&west, name, &[(name, 0)])?.into_values().next(), offset, "{report:#}");
+    }
+    Ok(())
+}
 
 #[test]
 fn the_copy_of_another_replicator_is_continued_or_held() -> Result<()> {

@@ -19,7 +19,7 @@ use strait_cluster_tests::produce::{Load, Stream};
 use strait_cluster_tests::random::Random;
 use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::Attempt;
-use strait_cluster_tests::{settings, topic};
+use strait_cluster_tests::{reader, settings, topic};
 
 const PARTITIONS: i32 = 4;
 const SOON: Duration = Duration::from_secs(60);
@@ -98,8 +98,9 @@ fn partitions(bridge: &Bridge) {
     wait_topic(&mut strait, "reset", "running");
     produced.finish().expect("produced");
     bridge.assert_copied(&mut strait, "reset");
-    let (source, before) =
-        (topic::ends(&bridge.east, "reset").expect("ends"), topic::span(&bridge.west, "east.reset"));
+    // The reset may take an offset for a marker, so the records are counted.
+    let copies = || reader::count_written(&bridge.west, "east.reset").expect("counted") as i64;
+    let (source, before) = (topic::ends(&bridge.east, "reset").expect("ends"), copies());
     let reset = json!({ "to": "earliest", "partitions": [1] });
     let is_planned = |strait: &Strait| {
         let answer = change(strait, "/topics/reset/reset?dry_run=true", &reset);
@@ -113,7 +114,7 @@ fn partitions(bridge: &Bridge) {
     change(&strait, "/topics/reset/reset", &reset);
     change(&strait, "/resume", &json!({}));
     let look = |_: &Strait| {
-        let copied = topic::span(&bridge.west, "east.reset") - before;
+        let copied = copies() - before;
         Ok(if copied == source[&1] {
             Attempt::Done(())
         } else {

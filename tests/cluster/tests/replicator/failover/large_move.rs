@@ -162,6 +162,6 @@ fn move_clients(strait: &mut Strait, to: &str, [close, open, copy]: [&str; 3]) -
     let closed_ms = time(&report, open, "ended_at_ms")? - time(&report, close, "started_at_ms")?;
     println!("to {to}: writes were closed for {closed_ms} ms");
     ensure!(report["result"] == "passed", "{}: {:#}", report["findings"]["gaps"], report["operation"]);
-    ensure!(time(&report, copy, "ended_at_ms")? <= time(&report, "compare_records", "started_at_ms")?);
+    ensure!(time(&report, open, "ended_at_ms")? <= time(&report, copy, "ended_at_ms")?);
     Ok(())
 }

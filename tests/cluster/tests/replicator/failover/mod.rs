@@ -20,6 +20,7 @@ mod lock_out;
 // Producers that keep their ids.
 mod moving_producers;
 // `strait move`.
+mod losses;
 mod moves;
 // Single topics that return.
 mod returned_topics;

@@ -202,5 +202,5 @@ fn a_compacted_partition_is_not_ready_while_copies_remain() {
     let has_copies =
         |answer: &serde_json::Value| answer["partitions"][0]["same_offsets"]["has_copies"] == true;
     strait.wait_answer(&format!("/v1/flows/{FLOW}/partitions"), has_copies).expect("shown");
-    assert!(wait_for_check(&mut strait, "failure").contains("filled with duplicate records"));
+    assert!(wait_for_check(&mut strait, "failure").contains("filled with Strait's tombstones"));
 }

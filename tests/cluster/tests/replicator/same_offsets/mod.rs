@@ -4,6 +4,7 @@ mod cleaner;
 mod failover;
 mod faults;
 mod frameworks;
+mod holes;
 mod kills;
 mod logs;
 mod replicas;

@@ -264,13 +264,11 @@ fn translated_records_wait_for_their_schemas_and_return() {
     wait_readable(&mut strait, &bridge.west, west, "east.orders", &["first", "second"]);
     assert_eq!(strait.losses(FLOW, "orders", 0).expect("the ledger"), []);
 
-    let report = operate(&mut strait, "promote");
-    let verification = &report["findings"]["verification"];
-    assert_eq!(
-        (&verification["records"], &verification["differences"]),
-        (&json!(2), &json!(0)),
-        "{report:#}"
-    );
+    let started = strait.change("POST", &format!("/v1/flows/{FLOW}/verify"), &json!({})).expect("begun");
+    let path = format!("/v1/flows/{FLOW}/verifications/{}", started["id"].as_str().expect("an id"));
+    let verification = strait.wait_answer(&path, |answer| answer["state"] == "done").expect("verified");
+    assert_eq!((&verification["differences"], &verification["is_complete"]), (&json!(0), &json!(true)));
+    operate(&mut strait, "promote");
     produce(&bridge.west, west, "east.orders", "third");
     operate(&mut strait, "failback");
     wait_readable(&mut strait, &bridge.east, east, "orders", &["first", "second", "third"]);

@@ -1,14 +1,15 @@
 //! A flow that has copied a hundred records, and what a test asks of it then.
 
+use std::process::Command;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::numbered::{fill, values};
 use strait_cluster_tests::rest::Loss;
 use strait_cluster_tests::strait::Strait;
-use strait_cluster_tests::topic;
 use strait_cluster_tests::wait::Attempt;
+use strait_cluster_tests::{binary, topic};
 
 /// Until a state shows.
 pub(crate) const SOON: Duration = Duration::from_secs(15);
@@ -40,6 +41,13 @@ pub(crate) fn wait_position(strait: &mut Strait, topic: &str, position: i64) {
 /// Stops a Strait as a person would.
 pub(crate) fn stop(strait: &mut Strait) {
     assert_eq!(strait.stop(STOP_LIMIT).expect("stopped"), Some(0), "exit code");
+}
+
+/// Has a stopped partition continue at a source offset, and waits until it runs.
+pub(crate) fn reset(strait: &mut Strait, topic: &str, offset: i64) {
+    let path = format!("/v1/flows/{FLOW}/topics/{topic}/reset");
+    strait.change("POST", &path, &serde_json::json!({ "to": offset })).expect("reset");
+    strait.wait_partition(FLOW, (topic, 0), "running", SOON).expect("running");
 }
 
 /// Waits until the target holds exactly these values, in this order.
@@ -94,4 +102,42 @@ pub(crate) fn assert_names(detail: &str, offsets: &[i64]) {
     for offset in offsets {
         assert!(numbers.contains(offset), "`{detail}` does not name {offset}");
     }
+}
+
+/// Runs a command of `strait`, and returns its exit code.
+pub(crate) fn run(strait: &Strait, words: &str) -> Option<i32> {
+    let mut command = Command::new(binary::path());
+    let output =
+        command.args(words.split(' ')).args(["--address", &strait.address()]).output().expect("started");
+    println!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    output.status.code()
+}
+
+/// Waits for a problem of the flow, and returns the command of its step.
+pub(crate) fn wait_problem(strait: &mut Strait, code: &str, subject: &str) -> String {
+    let command = |health: &Value| {
+        let mut problems = health["topic_sets"][0]["problems"].as_array()?.iter();
+        let found = problems.find(|one| one["code"] == code && one["subject"] == subject)?;
+        Some(found["step"]["command"].as_str()?.to_owned())
+    };
+    command(&strait.wait_answer("/v1/health", |health| command(health).is_some()).expect(code))
+        .expect("a command")
+}
+
+/// Waits for a problem, and runs the command that the status prints for it.
+pub(crate) fn accept(strait: &mut Strait, code: &str, subject: &str) {
+    let command = wait_problem(strait, code, subject);
+    let words = command.strip_prefix("strait repair accept ").expect("a command that accepts");
+    assert_eq!(run(strait, &format!("repair accept {words} --yes --wait")), Some(0));
+}
+
+/// The ledger and the audit have nothing that waits for a person.
+pub(crate) fn wait_nothing_open(strait: &mut Strait) {
+    let is_closed = |list: &Value| {
+        list.as_array().is_some_and(|all| all.iter().all(|one| one["is_open"] == json!(false)))
+    };
+    let path = format!("/v1/flows/{FLOW}/ledger");
+    strait
+        .wait_answer(&path, |answer| is_closed(&answer["ledger"]) && is_closed(&answer["differences"]))
+        .expect("nothing is open");
 }

@@ -5,7 +5,8 @@ use strait_cluster_tests::numbered::{expected, fill};
 use strait_cluster_tests::{admin, topic};
 
 use crate::states::flow::{
-    SOON, assert_losses, assert_target, copied_hundred, stop, wait_position, wait_state,
+    SOON, accept, assert_losses, assert_target, copied_hundred, stop, wait_nothing_open, wait_position,
+    wait_state,
 };
 
 pub(crate) fn while_running(bridge: &Bridge, name: &str, records: i64) {
@@ -25,6 +26,19 @@ pub(crate) fn while_stopped(bridge: &Bridge, name: &str, records: i64) {
     strait.restart().expect("started");
     wait_position(&mut strait, name, records + 10);
     assert_target(bridge, &mut strait, name, &both(records + 10));
+}
+
+pub(crate) fn stops_until_accepted(bridge: &Bridge) {
+    let name = "remade";
+    let mut strait = copied_hundred(bridge, name, "on_recreated = \"stop\"");
+    remake(bridge, name, 30);
+    accept(&mut strait, "partition_stopped", "recreated");
+    assert_target(bridge, &mut strait, name, &both(30));
+    stop(&mut strait);
+    strait.restart().expect("started");
+    wait_position(&mut strait, name, 30);
+    wait_state(&mut strait, name, "running", SOON);
+    wait_nothing_open(&mut strait);
 }
 
 fn remake(bridge: &Bridge, name: &str, records: i64) {

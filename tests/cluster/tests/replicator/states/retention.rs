@@ -6,7 +6,8 @@ use strait_cluster_tests::numbered::{expected, fill};
 use strait_cluster_tests::strait::Strait;
 
 use crate::states::flow::{
-    SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_state,
+    SOON, accept, assert_losses, assert_names, assert_target, copied_hundred, run, stop, wait_nothing_open,
+    wait_state,
 };
 
 pub(crate) fn resumes_behind_the_gap(bridge: &Bridge) {
@@ -24,6 +25,10 @@ pub(crate) fn stops_before_the_gap(bridge: &Bridge) {
     let detail = wait_state(&mut strait, name, "retention_gap", SOON);
     assert_names(&detail, &[100, 149]);
     assert_target(bridge, &mut strait, name, &expected("old", 0..100));
+    assert_eq!(run(&strait, &format!("move {FLOW} --to west --yes")), Some(5));
+    accept(&mut strait, "partition_stopped", "retention_gap");
+    assert_target(bridge, &mut strait, name, &[expected("old", 0..100), expected("old", 150..200)].concat());
+    wait_nothing_open(&mut strait);
 }
 
 /// A flow that copied records 0 to 99, was paused, and finds its source beginning at 150.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde_json::json;
 use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
@@ -10,7 +9,8 @@ use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::Attempt;
 
 use crate::states::flow::{
-    SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state,
+    SOON, accept, assert_losses, assert_names, assert_target, copied_hundred, reset, run, stop,
+    wait_nothing_open, wait_position, wait_state,
 };
 
 /// After a kill, a partition waits this long for its last request before it continues behind a truncation.
@@ -29,6 +29,45 @@ pub(crate) fn at_the_source(bridge: &Bridge) {
     assert!(detail.contains("source"), "{detail}");
     assert_names(&detail, &[100, 149]);
     assert_target(bridge, &mut strait, name, &expected("old", 0..150));
+
+    accept(&mut strait, "partition_stopped", "truncated");
+    assert_losses(&mut strait, name, &[("truncated", (100, 149))]);
+    fill(&bridge.east, name, "new", 0..20);
+    assert_target(bridge, &mut strait, name, &[expected("old", 0..150), expected("new", 0..20)].concat());
+    wait_nothing_open(&mut strait);
+    // Only that one loss was accepted.
+    load(&bridge.east, &copy);
+    wait_state(&mut strait, name, "truncated", SOON);
+}
+
+/// A cold backup repeats its leader epochs, and the source has reached the position again before Strait sees it.
+pub(crate) fn at_the_source_and_overgrown(bridge: &Bridge) {
+    let name = "overgrown";
+    let mut strait = copied_hundred(bridge, name, "");
+    let copy = bridge.folder("cold-source-data");
+    save(&bridge.east, &copy);
+    fill(&bridge.east, name, "old", 100..150);
+    wait_position(&mut strait, name, 150);
+    let mut wanted = expected("old", 0..150);
+    // First a running daemon finds new records beyond its position, and then one that starts finds the log as long as it was.
+    for (word, is_restarted) in [("new", false), ("newer", true)] {
+        if is_restarted {
+            stop(&mut strait);
+        } else {
+            strait.suspend().expect("suspended");
+        }
+        load(&bridge.east, &copy);
+        fill(&bridge.east, name, word, 0..50);
+        fill(&bridge.east, name, word, 50..80);
+        if is_restarted { strait.restart() } else { strait.resume() }.expect("back");
+        let detail = wait_state(&mut strait, name, "diverged", SOON);
+        assert_names(&detail, &[if is_restarted { 179 } else { 149 }]);
+        assert_target(bridge, &mut strait, name, &wanted);
+        reset(&mut strait, name, 100);
+        wanted.extend(expected(word, 0..80));
+        assert_target(bridge, &mut strait, name, &wanted);
+        wait_position(&mut strait, name, 180);
+    }
 }
 
 pub(crate) fn at_the_target(bridge: &Bridge) {
@@ -41,19 +80,9 @@ pub(crate) fn at_the_target(bridge: &Bridge) {
     assert_target(bridge, &mut strait, name, &expected("old", 0..150));
     load(&bridge.west, &copy);
     fill(&bridge.east, name, "old", 150..160);
-    let detail = wait_state(&mut strait, name, "truncated", SOON);
-    assert!(detail.contains("target"), "{detail}");
-    assert_names(&detail, &[100, 149]);
-    assert_target(bridge, &mut strait, name, &expected("old", 0..100));
-
-    // A paused flow answers from its stored map, which still has the lost copies.
-    let flow = format!("/v1/flows/{FLOW}");
-    strait.change("POST", &format!("{flow}/pause"), &json!({})).expect("paused");
-    strait.wait_answer(&flow, |flow| flow["state"] == "paused").expect("paused");
-    let asked = json!({ "offsets": [{ "topic": name, "partition": 0, "offset": 120 }] });
-    let answer = strait.change("POST", &format!("{flow}/offsets:translate"), &asked).expect("translated");
-    strait.change("POST", &format!("{flow}/resume"), &json!({})).expect("resumed");
-    assert_eq!(answer["offsets"][0]["target_offset"], 100, "{answer}");
+    // The source still has the records, so nobody has to decide anything.
+    assert_target(bridge, &mut strait, name, &expected("old", 0..160));
+    assert_losses(&mut strait, name, &[]);
 }
 
 /// Positions went back with the records, so that nothing is missing; what the data folder knows is not believed.
@@ -127,6 +156,26 @@ fn a_truncation_between_the_stored_position_and_the_end_of_the_copy_is_found() {
     strait.restart().expect("started");
     assert_target(&bridge, &mut strait, "orders", &[wanted, expected("new", 80..90)].concat());
     assert_eq!(strait.losses(FLOW, "orders", 0).expect("the ledger").len(), 1);
+}
+
+#[test]
+fn the_new_records_that_an_accepted_restore_leaves_out_are_listed() {
+    let (bridge, name) = (&Bridge::enter_ours(&[], &[]), "accepted");
+    let (mut strait, copy) = (copied_hundred(bridge, name, ""), bridge.folder("cold-source-data"));
+    save(&bridge.east, &copy);
+    fill(&bridge.east, name, "old", 100..150);
+    wait_position(&mut strait, name, 150);
+    stop(&mut strait);
+    load(&bridge.east, &copy);
+    fill(&bridge.east, name, "new", 0..80);
+    strait.restart().expect("started");
+    wait_state(&mut strait, name, "diverged", SOON);
+    assert_eq!(run(&strait, &format!("repair accept {FLOW} {name} --yes --wait")), Some(0));
+    let is_listed = |ledger: &serde_json::Value| {
+        let found = &ledger["differences"][0];
+        found["first_offset"] == 100 && found["last_offset"] == 149 && found["is_open"] == true
+    };
+    strait.wait_answer(&format!("/v1/flows/{FLOW}/ledger"), is_listed).expect("listed");
 }
 
 /// Waits until the flow holds the records from 100 up to `end`. It has no metric for its fetch offset, so their bytes are counted.

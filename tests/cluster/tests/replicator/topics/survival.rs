@@ -1,5 +1,5 @@
-//! The target keeps what the source keeps, whatever the defaults of their brokers are, and the ledger names tombstones that
-//! the flow can have missed.
+//! The target keeps what the source keeps, whatever the defaults of their brokers are, and the audit makes up for tombstones that
+//! the flow has missed.
 
 use std::time::Duration;
 
@@ -42,31 +42,42 @@ fn inherited_configs_that_keep_records_reach_the_target() -> Result<()> {
 }
 
 #[test]
-fn tombstones_that_were_compacted_away_are_in_the_ledger() -> Result<()> {
+fn tombstones_that_were_compacted_away_are_made_up_for_or_reported() -> Result<()> {
     let world = World::enter();
     let east = Kafka::start_with(OURS, &["log.cleaner.backoff.ms=200", "log.initial.task.delay.ms=200"])?;
     let west = Kafka::start(OURS)?;
     let compacted = ["cleanup.policy=compact", "segment.ms=200", "min.cleanable.dirty.ratio=0.01"];
     // The flow is stopped for too long for `stopped` and `paused`. It skips only replaced values of `patient`, and finds
-    // `untouched` without gaps.
-    let topics = [("stopped", 2_000), ("paused", 2_000), ("patient", 3_600_000), ("untouched", 2_000)];
+    // `untouched` without gaps. The keys of `edited` cannot be compared.
+    let topics = [
+        ("stopped", 2_000),
+        ("paused", 2_000),
+        ("edited", 2_000),
+        ("patient", 3_600_000),
+        ("untouched", 2_000),
+    ];
     for (name, retention_ms) in topics {
         let retention = format!("delete.retention.ms={retention_ms}");
         admin::create(&east, name, 1, &[&compacted[..], &[&retention]].concat())?;
         write(&east, name, "user", Some("present"))?;
     }
-    let mut strait = Strait::start(world.folder(), &Plan::one_flow(&east.address(), &west.address(), ".*"))?;
+    let mut plan = Plan::one_flow(&east.address(), &west.address(), ".*");
+    "topic_settings = [{ topics = ['edited'], drop_headers = ['trace'] }]"
+        .clone_into(&mut plan.flows[0].extra);
+    let mut strait = Strait::start(world.folder(), &plan)?;
     for (name, _) in topics {
         wait_for_key(&west, &format!("east.{name}"), "user", true, || Ok(()))?;
     }
 
     assert_eq!(strait.stop(LIMIT)?, Some(0));
     write(&east, "stopped", "user", None)?;
+    write(&east, "edited", "user", None)?;
     write(&east, "untouched", "other", Some("present"))?;
     let tick = |name| write(&east, name, "tick", Some("tick"));
     wait_for_key(&east, "stopped", "user", false, || tick("stopped").and(tick("patient")))?;
+    wait_for_key(&east, "edited", "user", false, || tick("edited"))?;
     strait.restart()?;
-    wait_for_loss(&mut strait, "stopped")?;
+    wait_for_tombstone(&west, "east.stopped")?;
 
     strait.change("POST", &format!("/v1/flows/{FLOW}/topics/paused/pause"), &json!({}))?;
     strait.wait_partition(FLOW, ("paused", 0), "paused", LIMIT)?;
@@ -75,14 +86,14 @@ fn tombstones_that_were_compacted_away_are_in_the_ledger() -> Result<()> {
     write(&east, "paused", "user", None)?;
     wait_for_key(&east, "paused", "user", false, || tick("paused"))?;
     strait.change("POST", &format!("/v1/flows/{FLOW}/topics/paused/resume"), &json!({}))?;
-    wait_for_loss(&mut strait, "paused")?;
+    wait_for_tombstone(&west, "east.paused")?;
 
-    for name in ["patient", "untouched"] {
-        assert_eq!(strait.losses(FLOW, name, 0)?, [], "{name}");
-    }
-    let listed = strait.get(&format!("/v1/flows/{FLOW}/ledger?reason=missed_tombstones"))?;
-    assert_eq!(listed["ledger"][0]["topic"], "stopped");
-    assert!(strait.metric("strait_flow_lost_ranges_total", &["reason=\"missed_tombstones\""])? >= 2.0);
+    let path = format!("/v1/flows/{FLOW}/ledger");
+    let listed = strait.wait_answer(&path, |answer| answer["differences"] != json!([]))?;
+    let found = listed["differences"].as_array().into_iter().flatten();
+    let found = Vec::from_iter(found.map(|one| json!([one["topic"], one["reason"], one["is_open"]])));
+    assert_eq!((found, &listed["ledger"]), (vec![json!(["edited", "missed_tombstones", true])], &json!([])));
+    assert!(strait.metric("strait_flow_lost_ranges_total", &["reason=\"missed_tombstones\""])? >= 1.0);
     Ok(())
 }
 
@@ -110,16 +121,15 @@ fn wait_for_key(
     })
 }
 
-fn wait_for_loss(strait: &mut Strait, topic: &str) -> Result<()> {
-    let loss = strait.wait(&format!("a loss of {topic}"), LIMIT, |strait| {
-        Ok(strait
-            .losses(FLOW, topic, 0)?
-            .into_iter()
-            .next()
-            .map_or(Attempt::NotYet("none".to_owned()), Attempt::Done))
-    })?;
-    assert_eq!(loss.reason, "missed_tombstones");
-    let (first, last) = loss.offsets;
-    assert!((1..=2).contains(&first) && last >= 2, "{loss:?}");
-    Ok(())
+/// Waits until the last record of the key `user` is a tombstone.
+fn wait_for_tombstone(kafka: &Kafka, topic: &str) -> Result<()> {
+    wait::until(&format!("a tombstone in {topic}"), LIMIT, || {
+        let mut is_deleted = false;
+        reader::every(kafka, topic, |record| {
+            if record.key() == Some(b"user") {
+                is_deleted = record.payload().is_none();
+            }
+        })?;
+        Ok(if is_deleted { Attempt::Done(()) } else { Attempt::NotYet("a value".to_owned()) })
+    })
 }
