@@ -53,7 +53,8 @@ impl Applications<'_> {
         all
     }
 
-    fn principals<'s>(&self, source: &'s ClusterAcls) -> BTreeSet<&'s str> {
+    /// Those that read or write the topics.
+    pub fn principals<'s>(&self, source: &'s ClusterAcls) -> BTreeSet<&'s str> {
         let mut principals = &self.users(source, Operation::READ) | &self.users(source, Operation::WRITE);
         principals.retain(|principal| self.own_principal != Some(principal));
         principals

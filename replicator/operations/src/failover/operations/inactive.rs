@@ -23,7 +23,7 @@ impl FailoverOperations {
         (absence.is_paused, absence.is_derived) = (flow.paused, context.control.is_derived(&id));
         absence.is_opposite_running =
             context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
-                && !self.verifications.audits.left_sides.lacks_way_back(&id);
+                && !self.verifications.audits.left_sides.lacks_way_back(context, flow);
         absence.unsent_records = context.control.role(&id).unsent_records;
         absence.keeps_offsets = absence.unsent_records > Some(0) && have_equal_offsets(context, flow);
         question(&absence)

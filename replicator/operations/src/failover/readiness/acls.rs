@@ -23,7 +23,7 @@ type AclsIfAny = Option<ClusterAcls>;
 #[derive(Default)]
 pub(super) struct AccessChecker {
     last_of_source: Option<AclsIfAny>,
-    last_logins: BTreeSet<Login>,
+    last_logins: Option<BTreeSet<Login>>,
 }
 
 impl AccessChecker {
@@ -83,16 +83,19 @@ impl AccessChecker {
             if let Some(Ok(Some(target))) = &target {
                 rights_left_behind = applications.rights_left_behind(source, target);
             }
-            // The sync of users has a check of its own. A source that does not list its users may have none.
-            if !flow.sync_scram_users
-                && let Ok(all) = clusters.ask(&flow.source, logins).await
-            {
-                self.last_logins = all;
-            }
-            let used = applications.logins(source, self.last_logins.clone());
-            if !flow.sync_scram_users && !used.is_empty() {
-                missing_logins =
-                    clusters.ask(&flow.target, logins).await.map(|present| Vec::from_iter(&used - &present));
+            // The sync of users has a check of its own.
+            if !flow.sync_scram_users && !applications.principals(source).is_empty() {
+                let all = match clusters.ask(&flow.source, logins).await {
+                    Ok(all) => Ok(self.last_logins.insert(all).clone()),
+                    Err(reason) => self.last_logins.clone().ok_or(reason),
+                };
+                missing_logins = match all.map(|all| applications.logins(source, all)) {
+                    Ok(used) if !used.is_empty() => {
+                        let present = clusters.ask(&flow.target, logins).await;
+                        present.map(|present| Vec::from_iter(&used - &present))
+                    }
+                    used => used.map(Vec::from_iter),
+                };
             }
         }
         let missing_acls = target.map(|target| {

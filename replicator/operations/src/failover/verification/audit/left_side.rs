@@ -70,7 +70,8 @@ struct FirstEnds {
 struct Found {
     /// When an application last wrote at the source, and in which stay.
     stray_write: Option<(i64, Stay)>,
-    lacks_way_back: bool,
+    /// `None` until the selections have been compared.
+    lacks_way_back: Option<bool>,
 }
 
 /// By flow.
@@ -85,8 +86,9 @@ impl LeftSides {
     }
 
     /// Whether the way back of a flow leaves out a topic that has moved.
-    pub(crate) fn lacks_way_back(&self, flow: &str) -> bool {
-        self.found().get(flow).is_some_and(|found| found.lacks_way_back)
+    pub(crate) fn lacks_way_back(&self, context: &FailoverContext, flow: &Flow) -> bool {
+        let known = self.found().get(&flow.id()).and_then(|found| found.lacks_way_back);
+        known.unwrap_or_else(|| context.topic_without_way_back(flow).is_some())
     }
 
     fn found(&self) -> MutexGuard<'_, BTreeMap<String, Found>> {
@@ -106,7 +108,7 @@ impl LeftSides {
             self.found().retain(|id, _| flows.iter().any(|flow| flow.id() == *id));
             for flow in &flows {
                 let lacks_way_back = context.topic_without_way_back(flow).is_some();
-                self.found().entry(flow.id()).or_default().lacks_way_back = lacks_way_back;
+                self.found().entry(flow.id()).or_default().lacks_way_back = Some(lacks_way_back);
             }
             if let Ok(Err(_)) = timeout(INTERVAL, monitored.changed()).await {
                 return;
