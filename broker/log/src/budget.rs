@@ -21,7 +21,7 @@ impl Budget {
 
     /// Takes `amount`, whole or not at all.
     pub(crate) fn take(&self, amount: usize) -> bool {
-        let taken = self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |used| {
+        let taken = self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, |used| {
             used.checked_add(amount).filter(|used| *used <= self.limit)
         });
         taken.is_ok()

@@ -96,7 +96,7 @@ fn parse_headers(text: &str) -> Result<Headers, String> {
         let (name, value) = line.split_once(':')?;
         let mut value: HeaderValue = value.trim().parse().ok()?;
         value.set_sensitive(true);
-        Some((name.trim().parse().ok()?, value)).filter(|_| line.is_ascii())
+        line.is_ascii().then_some((name.trim().parse().ok()?, value))
     };
     let reserved =
         [header::CONTENT_TYPE, header::CONTENT_LENGTH, header::CONTENT_ENCODING, header::TRANSFER_ENCODING];

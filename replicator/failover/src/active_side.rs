@@ -713,7 +713,7 @@ mod tests {
             let record = ActiveRecord::of(&advanced(failback.clone(), Some(Step::CompareBack)), ENDS, None);
             let lost = |excluded: TopicSet| {
                 let is_flow_held = excluded == TopicSet::ALL;
-                let excluded = Some(excluded).filter(|_| !is_flow_held);
+                let excluded = (!is_flow_held).then_some(excluded);
                 record.lost_move(Remains { excluded, is_flow_held, ..Remains::default() }, 9)
             };
             let continued = lost(failback.all_at_target()).expect("a lost failback");

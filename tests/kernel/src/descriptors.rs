@@ -308,6 +308,6 @@ impl Descriptors {
             }
             _ => 0,
         };
-        Some((descriptor.watcher?.token, flags)).filter(|_| flags != 0)
+        (flags != 0).then_some((descriptor.watcher?.token, flags))
     }
 }

@@ -115,7 +115,7 @@ impl Rewrite {
         if !self.whole.is_match(name).unwrap_or(false) {
             return None;
         }
-        let replaced = self.pattern.replace_all(name, |captures: &Captures<'_>| self.expand(captures));
+        let replaced = self.pattern.replace_all(name, |captures: &Captures<'_, str>| self.expand(captures));
         Some(match self.case {
             Case::Kept => replaced.into_owned(),
             Case::Lower => replaced.to_lowercase(),
@@ -124,7 +124,7 @@ impl Rewrite {
     }
 
     /// `$1` is a group, as many digits as there are groups for; a group that does not exist stays as it is written.
-    fn expand(&self, captures: &Captures<'_>) -> String {
+    fn expand(&self, captures: &Captures<'_, str>) -> String {
         let mut out = String::new();
         let mut letters = self.replacement.chars().peekable();
         while let Some(letter) = letters.next() {

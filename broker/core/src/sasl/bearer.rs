@@ -44,7 +44,7 @@ impl<'a> FirstMessage<'a> {
             }
             if key == "auth" {
                 let (scheme, given) = value.split_once(' ')?;
-                token = Some(given.trim()).filter(|_| scheme.eq_ignore_ascii_case("bearer"));
+                token = scheme.eq_ignore_ascii_case("bearer").then_some(given.trim());
             }
         }
         Some(Self { identity, token: token.filter(|token| !token.is_empty())? })

@@ -22,7 +22,7 @@ impl Checked {
     pub(crate) fn note(&self, range: Range<u64>) {
         let next = |read_to| (range.start <= read_to && read_to < range.end).then_some(range.end);
         // Nothing to note is no failure.
-        let _ = self.read_to.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next);
+        let _ = self.read_to.try_update(Ordering::Relaxed, Ordering::Relaxed, next);
     }
 
     pub(crate) fn covers(&self, range: Range<u64>) -> bool {

@@ -52,7 +52,7 @@ impl ResponseMemory {
     pub(crate) fn take_up_to(self: &Arc<Self>, bytes: usize) -> ResponseShare {
         let left = |used: usize| self.bytes.saturating_sub(used).min(bytes);
         let take = |used: usize| used.checked_add(left(used));
-        let used = self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+        let used = self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, take);
         ResponseShare { memory: Arc::clone(self), bytes: used.map_or(0, left) }
     }
 }

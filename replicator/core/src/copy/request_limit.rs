@@ -92,7 +92,7 @@ impl RequestLimit {
         self.closed_at_ms = Some(now_ms);
         let (smallest, count) =
             self.closings.map_or((bytes, 1), |(before, count)| (before.min(bytes), count + 1));
-        self.closings = Some((smallest, count)).filter(|_| count < CLOSINGS);
+        self.closings = (count < CLOSINGS).then_some((smallest, count));
         let guess = (count >= CLOSINGS).then_some((smallest / 2).min(FIRST_GUESS_BYTES))?;
         self.guessed = Some((guess, now_ms + GUESS_MS));
         Some(guess)

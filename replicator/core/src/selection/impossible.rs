@@ -23,7 +23,7 @@ fn impossible(expression: &Expr) -> Option<String> {
             found.map(String::from)
         }
         // The message names the class as the user wrote it.
-        Expr::Delegate { inner, size: 1, .. } => {
+        Expr::Delegate { inner, .. } => {
             (!has_name_character(inner)).then(|| inner.replace("[[:space:]]", r"\s"))
         }
         Expr::Concat(parts) => parts.iter().find_map(impossible),
@@ -31,7 +31,8 @@ fn impossible(expression: &Expr) -> Option<String> {
             let found: Option<Vec<String>> = alternatives.iter().map(impossible).collect();
             found?.into_iter().next()
         }
-        Expr::Group(inner) | Expr::AtomicGroup(inner) => impossible(inner),
+        Expr::Group(inner) => impossible(inner),
+        Expr::AtomicGroup(inner) => impossible(inner),
         Expr::Repeat { child, lo: 1.., .. } => impossible(child),
         _ => None,
     }

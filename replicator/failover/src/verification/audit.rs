@@ -117,7 +117,7 @@ impl PartitionAudit {
         // A flow that was not running may have had the active side as its target.
         let has_kept_watch = self.remote_topic_id == look.remote_topic_id
             && (self.era == look.era || self.last_position.is_some());
-        let deletions = Some(self.deletions).filter(|_| has_kept_watch);
+        let deletions = has_kept_watch.then_some(self.deletions);
         let late_reads = self.late_reads_after(look, has_kept_watch);
         if (self.remote_topic_id, self.era) != (look.remote_topic_id, look.era) {
             *self = Self::new(look);

@@ -198,8 +198,8 @@ impl Remedies {
         let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
         let details =
             Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
-        let refusal = Some(self.refusal.clone())
-            .filter(|_| ["failed; drain", "failed; run_reverse"].iter().any(|end| summary.starts_with(end)));
+        let is_refused = ["failed; drain", "failed; run_reverse"].iter().any(|end| summary.starts_with(end));
+        let refusal = is_refused.then(|| self.refusal.clone());
         let mut texts = [&summary].into_iter().chain(&details).chain(&refusal);
         let mut commands = texts.clone().filter_map(|text| quoted_command(text, "strait flow update "));
         let untried = commands.find(|words| {

@@ -239,7 +239,7 @@ impl FetchSession {
         self.turns.set(cached.turn, requested.number, need);
         let is_news = cached.sent != Some(offsets);
         // After an error the next response includes the partition in any case.
-        cached.sent = Some(offsets).filter(|_| !is_error);
+        cached.sent = (!is_error).then_some(offsets);
         is_news || has_records || is_error
     }
 

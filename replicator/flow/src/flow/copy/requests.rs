@@ -46,7 +46,7 @@ impl CopyTask {
                         copied.state(),
                         PartitionState::Truncated { .. } | PartitionState::Diverged { .. }
                     );
-                    copied.accepted_stop = Some(stop).filter(|_| is_found_again);
+                    copied.accepted_stop = is_found_again.then_some(stop);
                     self.apply_loss_rules(index, |rules| rules.accept());
                 }
                 None

@@ -241,7 +241,7 @@ impl FailoverOperations {
             warnings.extend(unsent_choices(
                 &reverse.flow,
                 Some(&Findings {
-                    unsent: Some(waiting.moving).filter(|_| !waiting.is_incomplete),
+                    unsent: (!waiting.is_incomplete).then_some(waiting.moving),
                     ..Findings::default()
                 }),
             ));

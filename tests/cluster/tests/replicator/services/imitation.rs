@@ -219,5 +219,5 @@ impl Imitation {
 
 fn is_throttled(topic: &str, left: &AtomicU32) -> bool {
     topic == THROTTLED_TOPIC
-        && left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+        && left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
 }

@@ -183,7 +183,7 @@ impl PartitionReplicator {
         let has_copies = !tail.sequences.is_empty() && position.sequences.iter().all(is_remembered);
         position.target_fingerprint.take_if(|known| known.offset >= log.end);
         read_back.last_record = match position.target_fingerprint {
-            Some(known) => Some(known.offset).filter(|_| !has_copies),
+            Some(known) => (!has_copies).then_some(known.offset),
             None => Some(target_offset - 1),
         }
         .filter(|offset| log.contains(offset));
