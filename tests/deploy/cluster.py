@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
@@ -19,8 +19,6 @@ PORT = int(os.environ.get("STRAIT_CHART_PORT", "23000"))
 API, ETCD, ETCD_PEER, EAST, WEST, POD, PROMETHEUS = (f"127.0.0.1:{PORT + index}" for index in range(7))
 OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
 DEADLINE_SECONDS = 300
-
-Result = TypeVar("Result")
 
 
 class CommandError(Exception):
@@ -34,7 +32,7 @@ def run(*command: str | Path, stdin: str = "") -> str:
     return done.stdout.strip()
 
 
-def until(state: str, read: Callable[[], Result]) -> Result:
+def until[Result](state: str, read: Callable[[], Result]) -> Result:
     """Polls until `read` succeeds with a result that is not empty."""
     deadline, failure = time.monotonic() + DEADLINE_SECONDS, None
     while time.monotonic() < deadline:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from install import KAFKA, kafka_jars
@@ -18,7 +18,6 @@ from processes import ENVIRONMENT
 from waiting import LIMIT_SECONDS, require, until
 from wire import Connection, Message
 
-T = TypeVar("T")
 PARTITIONS = 2
 LISTENERS = ["PLAINTEXT", "SASL", "MTLS", "CONTROLLER"]
 USERS = ["strait", "app", "operator"]
@@ -45,7 +44,7 @@ class Record(NamedTuple):
     key: str = ""
 
 
-def at_once(work: Callable[[T], object], items: Iterable[T]) -> None:
+def at_once[T](work: Callable[[T], object], items: Iterable[T]) -> None:
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(work, items))
 

@@ -79,7 +79,7 @@ class Library:
         stamp.write_text(digest)
 
     def build_java(self) -> None:
-        goal = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+        goal = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
         fetch = ["mvn", "--quiet", "--batch-mode", f"-Dkafka.version={self.version}", goal, "-DoutputDirectory=."]
         javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", "*", "Application.java"]
         fetched = (self.folder / "built").exists()
@@ -89,7 +89,7 @@ class Library:
         module, source = GO_MODULES[self.family]
         if not (self.folder / "go.mod").exists():
             (self.folder / "go.mod").write_text(
-                f"module application\n\ngo 1.25.0\n\nrequire {module} v{self.version}\n"
+                f"module application\n\ngo 1.27.0\n\nrequire {module} v{self.version}\n"
             )
         self.build([SOURCES / "go/journal.go", SOURCES / "go" / source], ["go", "build", "-mod=mod", "."])
 
@@ -107,9 +107,9 @@ LIBRARIES = {
         Library("java-old", "3.9.2"),
         Library("librdkafka", "2.16.2"),
         Library("librdkafka-old", "2.6.1"),
-        Library("franz-go", "1.22.5"),
+        Library("franz-go", "1.22.6"),
         Library("franz-go-old", "1.18.0"),
-        Library("sarama", "1.62.0"),
+        Library("sarama", "1.63.0"),
         Library("sarama-old", "1.45.0"),
         Library("kafka-python", "3.0.13"),
         # The series 2.2 is the first with idempotence and transactions.

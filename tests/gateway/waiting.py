@@ -2,9 +2,7 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 LIMIT_SECONDS = 120
 
 
@@ -17,7 +15,7 @@ def require(condition: object, problem: str) -> None:
         raise Failure(problem)
 
 
-def until(what: str, state: Callable[[], T | None], seconds: float = LIMIT_SECONDS, interval: float = 0.2) -> T:
+def until[T](what: str, state: Callable[[], T | None], seconds: float = LIMIT_SECONDS, interval: float = 0.2) -> T:
     """Returns the first true result of `state`, which may raise OSError or Failure to say why it has none."""
     deadline = time.monotonic() + seconds
     while True:
