@@ -178,47 +178,54 @@ impl Comparisons {
         let Some(late) = seen.audit.late_read().filter(|late| late.offsets.end <= copied.end.source) else {
             return Ok(());
         };
-        let ((topic, partition), mut found) = (&seen.place, Vec::new());
-        if self.may_have_missed_tombstones(seen, copied, late).await? {
-            let compared = match self.sides.record_rules(topic).is_empty() {
-                true => self.repaired(pace, seen, copied).await.map(Some),
-                false => Ok(None),
-            };
-            // Where both clusters have been written to, either may have a key's last value, and any writer's key may have been deleted.
-            let compared = compared.map(|compared| match can_compare(&self.sides, seen) {
-                true => compared,
-                false => compared.map(|compared| compared.map(Compared::of_kept_keys)),
-            });
-            match compared {
-                Ok(Some(None)) => return Ok(()),
-                Ok(Some(Some(compared))) if compared.is_complete || !compared.found.is_empty() => {
-                    found = compared.found;
+        let conclude = async |found: &[Found]| {
+            Ok(self.shared.conclude(seen, found, |audit| audit.on_keys_compared(late)).await?)
+        };
+        if !self.may_have_missed_tombstones(seen, copied, late).await? {
+            return conclude(&[]).await;
+        }
+        let mut error = None;
+        if self.sides.record_rules(&seen.place.0).is_empty() {
+            match self.repaired(pace, seen, copied).await {
+                Ok(Some(all)) => {
+                    // Where both clusters have been written to, either may have a key's last value, and any writer's key may have been deleted.
+                    let compared = if can_compare(&self.sides, seen) { all } else { all.of_kept_keys() };
+                    if compared.is_complete || !compared.found.is_empty() {
+                        return conclude(&compared.found).await;
+                    }
                 }
-                Err(error) if is_passing(&error) => return Err(error),
-                other => {
-                    let (first_offset, last_offset) = (late.offsets.start, late.offsets.end - 1);
-                    found.push((FindingKind::MissedTombstones, (first_offset, last_offset)));
-                    let (flow, error) = (&self.shared.id, other.err().map(|error| error.to_string()));
-                    error!(
-                        code = "tombstones_missed",
-                        flow,
-                        topic,
-                        partition,
-                        first_offset,
-                        last_offset,
-                        error,
-                        "possible data loss: the flow lagged for longer than delete.retention.ms, and the audit cannot compare all keys. \
-                         Deleted keys may remain at the target. Run `strait flow verify {flow}` to compare them"
-                    );
-                    let (topic, partition, reason) =
-                        (topic.clone(), *partition, MISSED_TOMBSTONES.to_owned());
-                    let entry =
-                        LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms: unix_ms() };
-                    self.shared.context.status.count_loss(flow, &entry);
-                }
+                Ok(None) => return Ok(()),
+                Err(passing) if is_passing(&passing) => return Err(passing),
+                Err(lasting) => error = Some(lasting),
             }
         }
-        Ok(self.shared.conclude(seen, &found, |audit| audit.on_keys_compared(late)).await?)
+        let offsets = (late.offsets.start, late.offsets.end - 1);
+        conclude(&[(FindingKind::MissedTombstones, offsets)]).await?;
+        self.report_missed_tombstones(seen, offsets, error);
+        Ok(())
+    }
+
+    fn report_missed_tombstones(
+        &self,
+        seen: &Seen,
+        (first_offset, last_offset): (i64, i64),
+        error: Option<VerifyError>,
+    ) {
+        let (flow, (topic, partition)) = (&self.shared.id, seen.place.clone());
+        error!(
+            code = "tombstones_missed",
+            flow,
+            topic,
+            partition,
+            first_offset,
+            last_offset,
+            error = error.map(|error| error.to_string()),
+            "possible data loss: the flow lagged for longer than delete.retention.ms, and the audit cannot compare all keys. \
+             Deleted keys may remain at the target. Run `strait flow verify {flow}` to compare them"
+        );
+        let reason = MISSED_TOMBSTONES.to_owned();
+        let entry = LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms: unix_ms() };
+        self.shared.context.status.count_loss(flow, &entry);
     }
 
     /// Whether the cleaner can have removed records among those that were read late. Markers and equal offsets make any range look so.
