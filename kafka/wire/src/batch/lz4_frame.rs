@@ -50,9 +50,9 @@ pub(super) fn plain(data: &[u8]) -> Option<PlainFrame<'_>> {
 }
 
 impl<'a> PlainFrame<'a> {
-    /// The next block; `None` at the end of the frame or of the data.
+    /// The next block; `None` at the end of the frame.
     pub(super) fn next_block(&mut self) -> Result<Option<Block<'a>>, &'static str> {
-        let Some((head, rest)) = self.rest.split_first_chunk::<4>() else { return Ok(None) };
+        let (head, rest) = self.rest.split_first_chunk::<4>().ok_or("the frame has no end mark")?;
         let head = u32::from_le_bytes(*head);
         if head == 0 {
             return Ok(None);
