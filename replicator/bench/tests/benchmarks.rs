@@ -4,9 +4,7 @@ use std::process::Command;
 
 #[test]
 fn a_benchmark_outside_a_checkout_says_what_it_needs() {
-    // A shell drops Cargo's variable with this path, because its name has a hyphen, and tests/compile is a shell script.
-    let test = std::env::current_exe().expect("the path of this test");
-    let program = test.ancestors().nth(2).expect("the folder of the profile").join("strait-bench");
+    let program = env!("CARGO_BIN_EXE_strait-bench");
     let folder = tempfile::tempdir().expect("a folder");
     let output = Command::new(program).arg("idle").current_dir(&folder).output().expect("it runs");
     let said = String::from_utf8_lossy(&output.stderr);

@@ -11,7 +11,6 @@ pub fn path() -> PathBuf {
         return path.into();
     }
     let test = env::current_exe().expect("the path of this test");
-    let beside = test.ancestors().nth(2).expect("the folder of the profile").join("strait");
-    assert!(beside.exists(), "{} is missing: run this test with `tests/run only`", beside.display());
-    beside
+    let built = test.ancestors().map(|folder| folder.join("strait")).find(|path| path.is_file());
+    built.expect("the executable strait, which `tests/run only` builds")
 }

@@ -4,10 +4,7 @@ use std::process::Command;
 
 /// Returns what the simulation has printed.
 fn run(arguments: &[&str]) -> String {
-    // Cargo's variable for this path has a hyphen in its name, so the shell of tests/compile drops it.
-    let test = std::env::current_exe().expect("the path of this test");
-    let executable = test.ancestors().nth(2).expect("the profile's folder").join("strait-histories");
-    let output = Command::new(executable).args(arguments).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_strait-histories")).args(arguments).output();
     let output = output.expect("the simulation starts");
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{printed}");
