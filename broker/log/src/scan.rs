@@ -211,9 +211,10 @@ impl Scanner {
 
     /// The batch at `position`, where one is there that belongs to the log and whose checksum fits.
     pub(crate) fn whole_at(&self, position: u64, expected: Expected) -> Result<Option<Located>, LogError> {
-        let Some(header) = self.header_at(position)?.filter(|header| expected.includes(header)) else {
-            return Ok(None);
-        };
+        // No checksum covers the offset, so a run of zeros can end in it. Offset 0 belongs at the start of a file.
+        let belongs =
+            |header: &BatchHeader| expected.includes(header) && (header.base_offset > 0 || position == 0);
+        let Some(header) = self.header_at(position)?.filter(belongs) else { return Ok(None) };
         let size = header.total_size().filter(|size| position + *size as u64 <= self.end);
         let Some(size) = size else { return Ok(None) };
         let bytes = read_exactly(self.file.as_ref(), &self.path, position, size)?;

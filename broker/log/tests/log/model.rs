@@ -130,7 +130,8 @@ impl Model {
         let found = batches(log, log.start_offset());
         let found: Vec<_> = found.iter().map(|batch| batch.bytes().to_vec()).collect();
         let expected: Vec<_> = self.batches.iter().map(|batch| batch.segments.concat()).collect();
-        assert!(found == expected, "the log holds other bytes");
+        let differing = found.iter().zip(&expected).find(|(found, expected)| found != expected);
+        assert_eq!((differing, found.len()), (None, expected.len()), "the log holds other bytes");
         for (offset, timestamp) in &self.records {
             let read = log.read(*offset, i64::MAX, ReadLimits::in_memory(1)).expect("read");
             let batch =
