@@ -64,7 +64,7 @@ mod tests {
             let info = FrameInfo::new().content_size(content_size);
             let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
             encoder.write_all(b"12345").expect("packed");
-            // The encoder adds the size by itself if it sees the whole content before it writes the header.
+            // The encoder adds the size automatically if it sees the whole content before it writes the header.
             encoder.flush().expect("packed");
             let frame = Bytes::from(encoder.finish().expect("packed"));
             assert_eq!(with_right_checksum(&frame).as_ptr(), frame.as_ptr());

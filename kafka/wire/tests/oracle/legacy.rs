@@ -90,7 +90,9 @@ fn lz4_of_format_0_may_have_the_wrong_header_checksum_of_its_time() {
     let inner = [3, 4].map(|offset| message(0, offset));
     let mut outer = wrapper(&inner, 4, Compression::Lz4);
     let frame = outer.value.as_mut().expect("a frame");
-    frame[6] ^= 0x5a;
+    // The checksum follows the size of the content, if the flags announce one.
+    let checksum = if frame[4] & 8 == 0 { 6 } else { 14 };
+    frame[checksum] ^= 0x5a;
     let wanted = inner.iter().map(|inner| record(inner, inner.offset)).collect();
     assert_eq!(read(outer.bytes()), Ok(wanted));
     outer.magic = 1;

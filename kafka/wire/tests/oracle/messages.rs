@@ -164,24 +164,12 @@ fn case<M: Message>(version: i16, seed: u64, oracle: Option<&Oracle>) {
     assert_eq!(decoded::<M>(&more, version, &what), ours, "{what} with unknown tags");
 }
 
-/// Newer than kafka-protocol 0.18: checked by the schema and by coming back as they were.
-const ALONE: [&str; 11] = [
-    "ListOffsetsRequest 11",
-    "ListOffsetsResponse 11",
-    "OffsetCommitRequest 10",
-    "OffsetFetchRequest 10",
-    "InitProducerIdRequest 6",
-    "WriteTxnMarkersRequest 2",
-    "WriteTxnMarkersResponse 2",
-    "DescribeLogDirsRequest 5",
-    "DescribeLogDirsResponse 5",
-    "BrokerHeartbeatRequest 2",
-    "BrokerHeartbeatResponse 2",
-];
+/// Newer than kafka-protocol 0.19: checked by the schema and by coming back as they were.
+const ALONE: [&str; 1] = ["InitProducerIdRequest 6"];
 
 #[test]
 fn messages_are_those_of_the_oracle_and_come_back_as_they_were() {
     let mut comparison = Comparison::default();
     visit_requests(&mut comparison);
-    assert_eq!((comparison.compared, comparison.alone), (527, ALONE.map(str::to_owned).to_vec()));
+    assert_eq!((comparison.compared, comparison.alone), (537, ALONE.map(str::to_owned).to_vec()));
 }
