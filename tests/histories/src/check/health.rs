@@ -8,7 +8,7 @@ use super::deletions::is_held_back;
 use super::records::{doubled, lacking, missing};
 use super::reports::Reports;
 use super::routes::{Route, routes};
-use super::{Circumstance, Facts, Failure, PartitionStatus, RecordId, Symptom, Verification};
+use super::{Circumstance, Facts, Failure, Log, PartitionStatus, RecordId, Symptom, Verification};
 use crate::history::{MISTYPED_PATTERN, Naming, Pair, Site};
 
 /// A record of a healthy partition arrives within this time, even after a wait for late requests.
@@ -269,6 +269,7 @@ pub(crate) fn check_difference(facts: &Facts, flow: &str, topic: &str, kind: &st
     let causes: &[Circumstance] = match kind {
         "written_at_target" if !facts.late_writes_at.is_empty() => return None,
         "written_at_target" => &[StrayWrite, OtherTool],
+        "missing_at_target" if lacks_any(facts, flow, topic) => return None,
         "missing_at_target" => &[Damage, Recopy, Expiry, OtherTool],
         "altered_at_target" => &[Damage, Recopy],
         "kept_at_target" => &[Damage, Days, DeletedTopic],
@@ -277,6 +278,17 @@ pub(crate) fn check_difference(facts: &Facts, flow: &str, topic: &str, kind: &st
     };
     let detail = format!("the audit of {flow} has found {kind} in {topic}");
     (!causes.iter().any(|cause| facts.has(*cause))).then(|| Failure::new(Symptom::FalseAlarm, detail))
+}
+
+/// Whether the source's log has a record that its copy lacks, for whatever reason.
+fn lacks_any(facts: &Facts, flow: &str, topic: &str) -> bool {
+    routes(facts).iter().filter(|route| route.pair().to_string() == flow && route.from.name == topic).any(
+        |route| {
+            let copies = BTreeSet::from_iter(facts.logs.get(&route.to).into_iter().flat_map(Log::records));
+            let newest = copies.last().copied();
+            facts.logs[&route.from].records().any(|id| Some(id) < newest && !copies.contains(&id))
+        },
+    )
 }
 
 /// Whether some topics are in trouble, and nothing else has happened that could delay the others.
