@@ -265,6 +265,10 @@ impl CopyTask {
                 }
                 self.change_replica(index, |replica| replica.on_preferred(preferred, told_at_ms));
             }
+            // The partition has gone back, as for a probe. The session does not report these ends again until they change.
+            FetchAnswer::Outdated if data.error_code == 0 && copied.session_offset().is_some() => {
+                copied.on_source_ends(data, data.diverging_epoch.epoch < 0, told_at_ms);
+            }
             FetchAnswer::Outdated => {}
             _ if copied.replica.follower().is_some() => self.leave_follower(index),
             FetchAnswer::Rejected(_) if copied.replicator.on_probe_failed() => self.touch(index),
