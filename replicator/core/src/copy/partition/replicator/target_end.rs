@@ -147,6 +147,7 @@ impl PartitionReplicator {
                 self.run(uncounted, target_offset, tail);
             }
             EndVerdict::Adopted => {
+                self.attempts.searches_batches = false;
                 self.run(Uncounted::default(), tail.log_end, tail);
                 if self.padding().is_none() {
                     self.pad_if_behind();

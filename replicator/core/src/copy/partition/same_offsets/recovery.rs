@@ -42,6 +42,9 @@ impl SameOffsets {
             }
             self.begin_keeping_offsets(copied, is_new_at_target);
         }
+        if let Some(verdict) = self.judge_fillers(tail, &copied.position) {
+            return Some(verdict);
+        }
         self.report_beyond_left_position(tail, copied);
         if tail.log_end == 0 {
             copied.forget_differences();
@@ -57,6 +60,26 @@ impl SameOffsets {
         self.adopt_sequences(tail, copied, rules);
         self.pad_behind_present_records(copied);
         Some(EndVerdict::Adopted)
+    }
+
+    /// Whatever has arrived since padding began is deleted with the fillers, so it must not include another producer's records.
+    fn judge_fillers(&self, tail: &TargetEnd, position: &Position) -> Option<EndVerdict> {
+        let has_begun = position.alignment.as_ref().is_some_and(|one| one.is_padding && !one.has_no_fillers);
+        let first = self.remote.start.max(position.target_offset);
+        if !(has_begun && self.rules.may_delete && self.pads_with_fillers(position) && first < tail.log_end) {
+            return None;
+        }
+        if tail.batches.is_none() {
+            return Some(EndVerdict::SearchLog);
+        }
+        (tail.foreign_end > first).then(|| {
+            let detail = format!(
+                "another producer has written to the remote partition while Strait was padding it, for example at its offset {}. Stop that \
+                 producer and save its records. `strait repair recopy` then deletes them, and copies the topic again",
+                tail.foreign_end - 1
+            );
+            EndVerdict::Stop(PartitionState::Diverged { detail })
+        })
     }
 
     fn is_remote_empty_at(&self, source_offset: i64) -> bool {

@@ -97,6 +97,25 @@ fn records_that_the_search_did_not_reach_are_reported_unless_the_target_has_dele
     }
 }
 
+#[test]
+fn padding_deletes_nothing_that_another_producer_has_written_meanwhile() {
+    let ending_at = |log_end| TargetEnd {
+        log_end,
+        extent: Some(LogExtent { log_start: 0, leader_end: log_end, own_markers: None }),
+        ..TargetEnd::default()
+    };
+    for (foreign_end, stops) in [(0, false), (6, true)] {
+        let position = Position { sequences: Sequences::default(), ..Position::beginning_at(Uuid::ZERO, 33) };
+        let mut partition = started(position, false);
+        partition.on_target_end(&ending_at(0), 0);
+        partition.resume(0);
+        partition.on_target_end(&ending_at(6), 0);
+        assert!(partition.searches_batches());
+        partition.on_target_end(&TargetEnd { batches: Some(Vec::new()), foreign_end, ..ending_at(6) }, 0);
+        assert_eq!(matches!(partition.state(), PartitionState::Diverged { .. }), stops);
+    }
+}
+
 /// The target has lost the marker at offset 99, so the marker behind the next batch ends the log where that batch alone would.
 #[test]
 fn a_marker_does_not_hide_that_the_batch_before_it_is_early() {
