@@ -90,6 +90,8 @@ pub struct RejectedFetch {
     pub epoch_end: Option<EpochEnd>,
     pub log_start: i64,
     pub log_end: i64,
+    /// What the log has kept ends with a hole, or with a transaction that has lost its marker.
+    pub is_end_unsound: bool,
     /// The current leader epoch of the source partition, or -1 if it is unknown.
     pub leader_epoch: i32,
 }
@@ -146,7 +148,8 @@ impl LossRules<'_> {
 
     /// The source rejected a fetch: retention has overtaken the partition, or the log was truncated.
     pub fn on_rejected_fetch(&mut self, rejected: RejectedFetch) -> Vec<LossAction> {
-        let RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch } = rejected;
+        let RejectedFetch { fetch_offset, epoch_end, log_start, log_end, is_end_unsound, leader_epoch } =
+            rejected;
         let fetched_epoch = self.replicator.fetched_epoch();
         let (offset, leader_epoch, kind) = match epoch_end {
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
@@ -176,6 +179,8 @@ impl LossRules<'_> {
             }
             None => return vec![LossAction::RefreshMetadata],
         };
+        // Only a sound record before the offset shows that the loss begins there.
+        let kind = if is_end_unsound || (1..=log_start).contains(&offset) { kind.or_earlier() } else { kind };
         self.replicator.on_truncation(Truncation { offset, leader_epoch, kind });
         Vec::new()
     }
@@ -213,8 +218,7 @@ impl LossRules<'_> {
         let position = self.replicator.position().source_offset;
         let (first_offset, last_offset) =
             (offset.min(position), position + self.replicator.uncounted_records() - 1);
-        let may_begin_earlier =
-            matches!(kind, TruncationKind::ShortenedEarlier | TruncationKind::ReplacedEarlier);
+        let may_begin_earlier = kind == kind.or_earlier();
         if last_offset < first_offset && !may_begin_earlier {
             // None of the lost records reached the target, so the copy still agrees with the source.
             if self.replicator.may_leave_truncation() {

@@ -138,7 +138,14 @@ impl Copy {
                 copied.replicator.resume(now);
             });
         }
-        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch };
+        let rejected = RejectedFetch {
+            fetch_offset,
+            epoch_end,
+            log_start,
+            log_end,
+            is_end_unsound: false,
+            leader_epoch,
+        };
         self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
     }
 

@@ -44,7 +44,14 @@ impl Partition {
     fn truncate(&mut self, end_offset: i64, log_end: i64) {
         let fetch_offset = self.replicator.next_offset().expect("it fetches");
         let epoch_end = Some(EpochEnd { epoch: 0, end_offset });
-        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start: 0, log_end, leader_epoch: 2 };
+        let rejected = RejectedFetch {
+            fetch_offset,
+            epoch_end,
+            log_start: 0,
+            log_end,
+            is_end_unsound: false,
+            leader_epoch: 2,
+        };
         assert_eq!(self.apply(|rules| rules.on_rejected_fetch(rejected)), []);
     }
 
@@ -178,11 +185,40 @@ fn a_source_that_never_had_the_last_epoch_diverged_at_an_unknown_offset() {
         let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
         fetch(&mut partition.replicator, vec![batch(100, 1, "old")]);
         write_all(&mut partition.replicator, 100);
-        let rejected =
-            RejectedFetch { fetch_offset: 110, epoch_end, log_start: 0, log_end: 200, leader_epoch };
+        let rejected = RejectedFetch {
+            fetch_offset: 110,
+            epoch_end,
+            log_start: 0,
+            log_end: 200,
+            is_end_unsound: false,
+            leader_epoch,
+        };
         partition.apply(|rules| rules.on_rejected_fetch(rejected));
         assert_eq!(partition.poll(), continues_after(StateName::Diverged, (-1, 109)));
         assert_eq!(partition.position(), position);
+    }
+}
+
+#[test]
+fn a_truncation_has_a_known_start_only_behind_a_record() {
+    for (case, log_start, log_end, is_end_unsound, first_offset) in [
+        ("a record is left", 89, 90, false, 90),
+        ("nothing is left", 0, 0, false, 0),
+        ("the rest is deleted", 90, 90, false, -1),
+        ("the rest is damaged", 0, 90, true, -1),
+    ] {
+        let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
+        let epoch_end = Some(EpochEnd { epoch: 0, end_offset: log_end });
+        let rejected = RejectedFetch {
+            fetch_offset: 100,
+            epoch_end,
+            log_start,
+            log_end,
+            is_end_unsound,
+            leader_epoch: 2,
+        };
+        partition.apply(|rules| rules.on_rejected_fetch(rejected));
+        assert_eq!(partition.poll(), continues_after(StateName::Truncated, (first_offset, 99)), "{case}");
     }
 }
 
@@ -265,6 +301,7 @@ fn a_retention_gap_is_recorded_under_both_policies() {
             epoch_end: None,
             log_start: 150,
             log_end: 200,
+            is_end_unsound: false,
             leader_epoch: 0,
         };
         assert_eq!(
@@ -282,8 +319,14 @@ fn a_retention_gap_is_recorded_under_both_policies() {
 
 #[test]
 fn the_position_does_not_jump_while_an_unanswered_batch_may_arrive() {
-    let fetch =
-        RejectedFetch { fetch_offset: 100, epoch_end: None, log_start: 0, log_end: 200, leader_epoch: 1 };
+    let fetch = RejectedFetch {
+        fetch_offset: 100,
+        epoch_end: None,
+        log_start: 0,
+        log_end: 200,
+        is_end_unsound: false,
+        leader_epoch: 1,
+    };
     let deleted = RejectedFetch { log_start: 150, ..fetch };
     let replaced = RejectedFetch { epoch_end: Some(EpochEnd { epoch: 0, end_offset: 90 }), ..fetch };
     for (rejected, jumps_to) in [(deleted, 150), (replaced, 90)] {
@@ -406,8 +449,14 @@ fn a_truncation_has_no_known_beginning_without_a_leader_epoch_unless_the_log_is_
         partition.replicator.reset_to(50);
         partition.replicator.resume(0);
         partition.replicator.on_target_end(&target_with(100), 0);
-        let rejected =
-            RejectedFetch { fetch_offset: 50, epoch_end: None, log_start: 0, log_end, leader_epoch: 1 };
+        let rejected = RejectedFetch {
+            fetch_offset: 50,
+            epoch_end: None,
+            log_start: 0,
+            log_end,
+            is_end_unsound: false,
+            leader_epoch: 1,
+        };
         partition.apply(|rules| rules.on_rejected_fetch(rejected));
         let recorded = LossAction::Record(Loss::new(StateName::Truncated, (first_offset, 49)));
         let actions = [partition.poll(), partition.poll()].concat();

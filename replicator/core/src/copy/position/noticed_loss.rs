@@ -24,12 +24,22 @@ pub(crate) struct Truncation {
 pub(crate) enum TruncationKind {
     /// The log ends at the offset.
     Shortened,
-    /// The log ends at the offset, and may have other records before it. No leader epoch was known to compare.
+    /// The log ends at the offset, and may have lost or replaced records before it. No leader epoch or record was there to compare.
     ShortenedEarlier,
     /// The log has other records from the offset on.
     Replaced,
     /// The log has other records from some earlier offset on, which the source can't name.
     ReplacedEarlier,
+}
+
+impl TruncationKind {
+    /// The same, if the loss may begin before the offset.
+    pub(crate) fn or_earlier(self) -> Self {
+        match self {
+            Self::Shortened | Self::ShortenedEarlier => Self::ShortenedEarlier,
+            Self::Replaced | Self::ReplacedEarlier => Self::ReplacedEarlier,
+        }
+    }
 }
 
 impl Truncation {

@@ -6,6 +6,7 @@ use strait_replicator_core::copy::{
     RejectedFetch, Suspicion,
 };
 use strait_replicator_core::rewrite::Poison;
+use strait_wire::batch::{Entry, closed_batches};
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::list_offsets::ListOffsetsRequest;
@@ -15,6 +16,7 @@ use super::partition::CopiedPartition;
 use super::pause::pause_if_failed;
 use super::{CopyTask, Event};
 use crate::configuration::{LossPolicies, OnLoss, OnRefused};
+use crate::partition_reader::PartitionReader;
 
 /// The ends of a partition's log at the source, asked for because the source rejected a fetch.
 pub(super) struct SourceRange {
@@ -24,6 +26,8 @@ pub(super) struct SourceRange {
     log_range: Result<(i64, i64), ClientError>,
     /// The offsets from the fetch offset to the log's start were another flow's padding.
     was_padding: bool,
+    /// See [`RejectedFetch::is_end_unsound`].
+    is_end_unsound: bool,
 }
 
 impl CopyTask {
@@ -126,7 +130,8 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let Some(fetch_offset) = copied.replicator.next_offset() else { return };
         copied.is_asking = true;
-        let name = copied.assignment.name.clone();
+        let (name, is_compacted) =
+            (copied.assignment.name.clone(), copied.rewriter.rules().source_is_compacted);
         self.touch(index);
         let (source, provenance) = (self.context.source.clone(), self.context.provenance.clone());
         self.events.push(Box::pin(async move {
@@ -142,12 +147,28 @@ impl CopyTask {
                     .unwrap_or(false),
                 _ => false,
             };
-            Event::SourceRange(SourceRange { index, fetch_offset, epoch_end, log_range, was_padding })
+            let kept_end = log_range.as_ref().ok().and_then(|(log_start, log_end)| {
+                let end = epoch_end.map_or(*log_end, |end| end.end_offset);
+                (*log_start < end && end < fetch_offset).then_some(end)
+            });
+            let source = PartitionReader::new(source, name.topic, name.partition);
+            let is_end_unsound = match kept_end {
+                Some(end) => !ends_soundly(source, end, is_compacted).await.unwrap_or(false),
+                None => false,
+            };
+            Event::SourceRange(SourceRange {
+                index,
+                fetch_offset,
+                epoch_end,
+                log_range,
+                was_padding,
+                is_end_unsound,
+            })
         }));
     }
 
     pub(super) fn on_source_range(&mut self, range: SourceRange) {
-        let SourceRange { index, fetch_offset, epoch_end, log_range, was_padding } = range;
+        let SourceRange { index, fetch_offset, epoch_end, log_range, was_padding, is_end_unsound } = range;
         self.with_partition(index, |copied| copied.is_asking = false);
         match log_range {
             Ok((log_start, _)) if was_padding => {
@@ -173,7 +194,14 @@ impl CopyTask {
                         copied.replicator.on_gap_after_epoch(continued_in, leader_epoch);
                     }
                 }
-                let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch };
+                let rejected = RejectedFetch {
+                    fetch_offset,
+                    epoch_end,
+                    log_start,
+                    log_end,
+                    is_end_unsound,
+                    leader_epoch,
+                };
                 self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
             }
             Err(error) => self.report(format!("source: {error}")),
@@ -209,6 +237,22 @@ fn policies(configured: LossPolicies) -> Policies {
             OnRefused::DeadLetter => RefusalPolicy::DeadLetter,
         },
     }
+}
+
+/// The opposite of [`RejectedFetch::is_end_unsound`], or `None` if the source does not tell.
+async fn ends_soundly(source: PartitionReader, end: i64, is_compacted: bool) -> Option<bool> {
+    let data = source.fetch(&source.known_leader().await?, end - 1, 1).await.ok()?;
+    let is_decided = !(0..end).contains(&data.last_stable_offset);
+    let is_sound =
+        match closed_batches(data.records.unwrap_or_default().into_bytes()).next().transpose().ok()? {
+            Some(Entry::Closed(batch)) if batch.header().base_offset < end => {
+                let attributes = batch.header().attributes;
+                attributes.is_control() || !attributes.is_transactional()
+            }
+            Some(Entry::Legacy(_)) => true,
+            _ => is_compacted,
+        };
+    Some(is_decided && is_sound)
 }
 
 /// First offset of a partition's log and the one behind its last record.
