@@ -102,7 +102,7 @@ impl PartitionAudit {
             begin,
             deletions: Deletions::new(look),
             // Applications have rightly written there while it was the active side.
-            writers_until: if look.era == 0 { begin.target } else { look.target_log.end },
+            writers_until: if look.era == 0 { first_own(begin) } else { look.target_log.end },
             due: continues_copy.then_some(OffsetPair { source: look.source_start, target: -1 }),
             ..Self::default()
         }
@@ -205,7 +205,8 @@ impl PartitionAudit {
         let stands_still = self.last_position.replace(look.position.target) == Some(look.position.target);
         let behind = stands_still.then_some(look.position.target..look.target_log.end);
         let from = self.writers_until.max(look.target_log.start);
-        let all = look.map.gaps.iter().rev().cloned().chain(behind);
+        let (begin, gaps) = (begin_of(look), look.map.gaps.iter().rev().cloned());
+        let all = [first_own(begin)..begin.target].into_iter().chain(gaps).chain(behind);
         all.map(|range| range.start.max(from)..range.end.min(look.target_log.end))
             .filter(|range| !range.is_empty())
             .collect()
@@ -263,6 +264,11 @@ impl PartitionAudit {
         self.compared_at_ms
             .map(|_| self.due.map(|due| due.source).or(self.walked).unwrap_or(self.begin.source))
     }
+}
+
+/// The target offset from which on no record can be another tool's copy. Nothing precedes the source's very first offset.
+fn first_own(begin: OffsetPair) -> i64 {
+    if begin.source == 0 { 0 } else { begin.target }
 }
 
 fn begin_of(look: &Look) -> OffsetPair {
@@ -337,6 +343,18 @@ mod tests {
         for _ in 0..2 {
             audit.follow(&with_gaps(1));
             assert_eq!(audit.unexplained(&with_gaps(1)), []);
+        }
+    }
+
+    #[test]
+    fn records_before_the_copy_of_the_first_offset_are_read() {
+        for (begin, era, expected) in [((0, 6), 0, Some(0..6)), ((7, 6), 0, None), ((0, 6), 1, None)] {
+            let look = look(begin, 0, era);
+            assert_eq!(
+                PartitionAudit::new(&look).unexplained(&look),
+                Vec::from_iter(expected),
+                "{begin:?} {era}"
+            );
         }
     }
 

@@ -18,6 +18,9 @@ pub struct Tally {
     pub bytes: u64,
     /// Records of the target that others wrote to the same topic: no differences.
     pub other_records: u64,
+    /// Where those are, unless the partition is compacted.
+    #[serde(skip)]
+    pub of_others: Differences,
     /// Records whose loss a person has chosen or accepted: no differences.
     pub known_losses: u64,
     pub differences: Differences,
@@ -35,7 +38,8 @@ impl Tally {
     }
 
     pub(super) fn explain(&mut self, explained: Explained) {
-        self.other_records += explained.of_others;
+        self.other_records += explained.of_others.len() as u64;
+        explained.of_others.into_iter().for_each(|one| self.of_others.add(one));
         self.known_losses += explained.known_losses;
     }
 }

@@ -34,9 +34,9 @@ pub struct Known {
 }
 
 /// Records that are no differences.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 pub(super) struct Explained {
-    pub(super) of_others: u64,
+    pub(super) of_others: Vec<Difference>,
     pub(super) known_losses: u64,
 }
 
@@ -97,8 +97,10 @@ impl Unmatched {
             let in_gap = by_gap.get_mut(&single.gap).filter(|_| !known.has_other_writers);
             match in_gap.and_then(VecDeque::pop_front) {
                 Some(before) => found.push(difference(DifferenceKind::Altered, before.offset, single.offset)),
-                None if known.has_other_writers => explained.of_others += 1,
-                None => found.push(difference(DifferenceKind::Extra, single.place, single.offset)),
+                None => {
+                    let list = if known.has_other_writers { &mut explained.of_others } else { &mut found };
+                    list.push(difference(DifferenceKind::Extra, single.place, single.offset));
+                }
             }
         }
         let lost = by_gap.into_values().flatten();

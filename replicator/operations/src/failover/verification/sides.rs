@@ -9,7 +9,7 @@ use strait_failover::switch_point::SwitchPoint;
 use strait_failover::verification::{
     FindingKind, Known, PartitionProgress, PartitionVerification, Rules, Scope,
 };
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{Identity, StateName};
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
 use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
@@ -283,6 +283,15 @@ impl Sides {
     /// Producers whose records are no part of the copy.
     pub(super) fn others(&self) -> &WritersBeside {
         &self.others
+    }
+
+    /// Whether a producer at the target is a flow. The batches of a flow without a producer id cannot be told from those of a producer
+    /// without idempotence.
+    pub(super) fn is_of_flow(&self, producer_id: i64) -> bool {
+        let producer_id = Identity::published_id(producer_id);
+        self.others.own.contains(&producer_id)
+            || self.others.at_target.contains(&producer_id)
+            || producer_id < 0 && self.own_producers().is_none()
     }
 
     pub(super) fn remote_topic(&self, topic: &str) -> String {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, IsolationLevel, ListOffsetsAt};
-use strait_failover::verification::{Compaction, Look, OffsetPair};
+use strait_failover::verification::{Compaction, FindingKind, Look, OffsetPair};
 use strait_failover::{Offsets, Place};
 use strait_replicator_core::copy::Identity;
 use strait_replicator_flow::clock::unix_ms;
@@ -14,7 +14,8 @@ use strait_replicator_flow::status::PartitionStatus;
 use strait_wire::batch::{Entry, closed_batches};
 
 use super::super::log::LogError;
-use super::shared::place_of;
+use super::super::sides::Sides;
+use super::shared::{Found, place_of};
 use super::tombstones::is_repair;
 
 /// A gap begins with the batch that has caused it, so little of it is read.
@@ -116,4 +117,10 @@ pub(super) async fn writers(
         }
     }
     Ok(writers)
+}
+
+/// The findings about those of the [`writers`] that are no flows.
+pub(super) fn strays(sides: &Sides, writers: BTreeMap<i64, (i64, i64)>) -> Vec<Found> {
+    let strays = writers.into_iter().filter(|(producer_id, _)| !sides.is_of_flow(*producer_id));
+    strays.map(|(_, range)| (FindingKind::WrittenAtTarget, range)).collect()
 }

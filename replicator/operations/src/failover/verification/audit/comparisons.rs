@@ -5,8 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use strait_client::ListOffsetsAt;
+use strait_failover::Place;
 use strait_failover::verification::{
-    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionVerification, Scope,
+    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionVerification, Scope, Tally,
     has_lasting_records,
 };
 use strait_replicator_core::offset_map::Bound;
@@ -25,7 +26,7 @@ use super::super::sides::Sides;
 use super::super::work::{HIDDEN, Opened, Work};
 use super::super::{VerifyError, compacted, whole_log};
 use super::shared::{Found, Seen, Shared};
-use super::tombstones;
+use super::{bounds, tombstones};
 
 /// The bytes of the source in one turn.
 const TURN_BYTES: u64 = 16 << 20;
@@ -46,6 +47,8 @@ pub(super) struct Comparisons {
     pub(super) shared: Arc<Shared>,
     pub(super) sides: Sides,
     pub(super) partitions: Vec<(Seen, CopiedPartition)>,
+    /// Those in whose remote partitions no application may have written.
+    pub(super) without_writers: BTreeSet<Place>,
 }
 
 /// The result of one turn.
@@ -366,6 +369,18 @@ impl Comparisons {
         Ok(Some(second))
     }
 
+    /// The extra records that no flow has written. A flow's copies are extra if the source has lost their records, which the ledger reports.
+    async fn strays_in(&self, seen: &Seen, tally: &Tally) -> Result<Vec<Found>, LogError> {
+        let (remote, mut found) = ((seen.remote_topic.clone(), seen.place.1), Vec::new());
+        let named = tally.differences.named.iter().chain(&tally.of_others.named);
+        for extra in named.filter(|one| one.kind == DifferenceKind::Extra) {
+            let offsets = extra.target_offset..extra.target_offset.saturating_add_unsigned(extra.records);
+            let writers = bounds::writers(&self.sides.target, &remote, &[offsets]).await?;
+            found.extend(bounds::strays(&self.sides, writers));
+        }
+        Ok(found)
+    }
+
     /// `None` if the partition cannot be compared at the moment.
     async fn turn(
         &self,
@@ -433,6 +448,9 @@ impl Comparisons {
             differences.named.iter().map(|one| one.records).sum::<u64>() < differences.records();
         if let Some((_, (_, last))) = found.last_mut().filter(|_| has_unnamed && !is_compacted) {
             *last = (next.source - 1).max(*last);
+        }
+        if !is_compacted && self.without_writers.contains(&seen.place) {
+            found.extend(self.strays_in(seen, &entry.tally).await?);
         }
         let (kept_keys, is_complete) =
             (entry.tally.kept_keys.iter().copied().collect(), entry.not_compared.is_empty());

@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 use strait_client::Cluster;
 use strait_failover::Place;
 use strait_failover::topic_set::TopicSet;
-use strait_failover::verification::{FindingKind, PartitionAudit, Scope, has_lasting_records};
-use strait_replicator_core::copy::Identity;
+use strait_failover::verification::{PartitionAudit, Scope, has_lasting_records};
 use strait_replicator_core::shares::Share;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Routes};
@@ -285,6 +284,24 @@ impl Auditor {
         partitions
     }
 
+    /// A flow that a user has paused for now will copy its records later.
+    fn will_run(&self, flow: &Flow) -> bool {
+        let (context, id) = (&self.shared.context, flow.id());
+        !flow.paused
+            || !context.control.role(&id).is_held
+                && context.flow_of_file(&id).is_some_and(|of_file| !of_file.paused)
+    }
+
+    /// Whether a flow of this daemon or of another one brings what applications write to the remote topic to the source.
+    fn is_copied_back(&self, routes: &Routes<'_>, seen: &Seen) -> bool {
+        let is_two_way = self.sides.as_ref().is_some_and(|(_, sides)| {
+            let others = sides.others();
+            !others.at_source.is_empty() && others.arriving_topics.contains(&seen.remote_topic)
+        });
+        is_two_way && seen.look.era == 0 && seen.remote_topic == seen.place.0
+            || routes.hops_back(&self.flow, &seen.place.0, &seen.remote_topic).is_some()
+    }
+
     /// Level 1: records at the target that no flow has written, and that none copies back.
     async fn find_writers(
         &mut self,
@@ -295,31 +312,15 @@ impl Auditor {
         if gaps.is_empty() {
             return Ok(());
         }
-        let (shared, flow) = (self.shared.clone(), self.flow.clone());
-        let context = &shared.context;
-        let applied = context.control.applied_flows();
-        // A flow that a user has paused for now will copy those records later.
-        let will_run = |other: &&Flow| {
-            let id = other.id();
-            !other.paused
-                || !context.control.role(&id).is_held
-                    && context.flow_of_file(&id).is_some_and(|of_file| !of_file.paused)
-        };
-        let routes = Routes::new(applied.flows.iter().filter(will_run));
-        let is_two_way = |sides: &Sides, seen: &Seen| {
-            let others = sides.others();
-            let is_copied_back =
-                !others.at_source.is_empty() && others.arriving_topics.contains(&seen.remote_topic);
-            moves.era == 0 && seen.remote_topic == seen.place.0 && is_copied_back
-        };
+        let shared = self.shared.clone();
+        let (context, applied) = (&shared.context, shared.context.control.applied_flows());
+        let routes = Routes::new(applied.flows.iter().filter(|flow| self.will_run(flow)));
         gaps.retain_mut(|(seen, ranges)| {
-            if flow.keeps_offsets(&seen.place.0) {
+            if self.flow.keeps_offsets(&seen.place.0) {
                 // Markers fill its gaps, and another writer before a copy makes the partition `shifted`.
                 ranges.retain(|range| range.start >= seen.look.position.target);
             }
-            !ranges.is_empty()
-                && routes.hops_back(&flow, &seen.place.0, &seen.remote_topic).is_none()
-                && !self.sides.as_ref().is_some_and(|(_, sides)| is_two_way(sides, seen))
+            !ranges.is_empty() && !self.is_copied_back(&routes, seen)
         });
         let (gaps, mut result, mut read) = (self.in_turn(gaps), Ok(()), Vec::new());
         for some in gaps.chunks(AT_ONCE) {
@@ -329,7 +330,7 @@ impl Auditor {
             read.extend(join_all(reads).await);
         }
         // A flow publishes a producer id before it uses it, and a move stores its record before applications write.
-        let is_known = |id: &i64| self.sides.as_ref().is_some_and(|(_, sides)| is_of_flow(sides, *id));
+        let is_known = |id: &i64| self.sides.as_ref().is_some_and(|(_, sides)| sides.is_of_flow(*id));
         if !read.iter().flatten().flat_map(BTreeMap::keys).all(is_known) {
             self.read_sides(clusters, moves.era).await?;
             context.control.read_documents(&shared.id).await?;
@@ -345,13 +346,8 @@ impl Auditor {
                     continue;
                 }
             };
-            let is_stray = |id: i64| {
-                self.sides
-                    .as_ref()
-                    .is_some_and(|(_, sides)| !is_of_flow(sides, id) && !is_two_way(sides, seen))
-            };
-            let strays = writers.into_iter().filter(|(id, _)| is_stray(*id));
-            let found = Vec::from_iter(strays.map(|(_, range)| (FindingKind::WrittenAtTarget, range)));
+            let sides = self.sides.as_ref().filter(|_| !self.is_copied_back(&routes, seen));
+            let found = sides.map(|(_, sides)| bounds::strays(sides, writers)).unwrap_or_default();
             let until = ranges.iter().map(|range| range.end).max().unwrap_or(0);
             shared.conclude(seen, &found, |audit| audit.writers_until = until).await?;
         }
@@ -427,7 +423,11 @@ impl Auditor {
         chosen.truncate(MOST_COMPARED);
         // The ledger reports its own entries.
         chosen.iter_mut().for_each(|(_, copied)| copied.accepted_losses.extend(copied.losses.clone()));
-        let comparisons = Comparisons { shared: shared.clone(), sides, partitions: chosen };
+        let applied = shared.context.control.applied_flows();
+        let routes = Routes::new(applied.flows.iter().filter(|flow| self.will_run(flow)));
+        let alone = chosen.iter().filter(|(seen, _)| era == 0 && !self.is_copied_back(&routes, seen));
+        let without_writers = alone.map(|(seen, _)| seen.place.clone()).collect();
+        let comparisons = Comparisons { shared: shared.clone(), sides, partitions: chosen, without_writers };
         if is_due {
             // This ends a walk.
             self.comparing = JoinSet::new();
@@ -505,12 +505,4 @@ impl Auditor {
         }
         Ok(())
     }
-}
-
-/// The batches of a flow without a producer id cannot be told from those of a producer without idempotence.
-fn is_of_flow(sides: &Sides, producer_id: i64) -> bool {
-    let (others, producer_id) = (sides.others(), Identity::published_id(producer_id));
-    others.own.contains(&producer_id)
-        || others.at_target.contains(&producer_id)
-        || producer_id < 0 && sides.own_producers().is_none()
 }

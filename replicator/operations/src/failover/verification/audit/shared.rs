@@ -92,7 +92,7 @@ impl Shared {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A new partition that the flow copies from its start need not wait for a round.
+    /// A new partition that has nothing but the flow's copies need not wait for a round.
     pub(super) fn backlog(&self, flow: &Flow, partitions: &[PartitionStatus]) -> AuditBacklog {
         let (state, mut backlog) = (self.state(), AuditBacklog::default());
         // The end of a copy that the flow continues may still be sought.
@@ -112,9 +112,7 @@ impl Shared {
             match state.partitions.get(&place_of(one)) {
                 Some(audit) if audit.has_passed_other_copy(begin) => backlog.unseen += 1,
                 Some(audit) => backlog.comparing += usize::from(audit.has_due()),
-                None => {
-                    backlog.unseen += usize::from(begin.source > 0 && begin.target > 0 || !state.has_looked)
-                }
+                None => backlog.unseen += usize::from(begin.target > 0 || !state.has_looked),
             }
         }
         backlog
