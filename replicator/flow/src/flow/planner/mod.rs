@@ -481,7 +481,11 @@ impl Planner {
                     target_may_delete: settings.may_delete_records(remote),
                     target_codec: settings.codec(remote),
                     target_compacts_soon: settings.compacts_soon(remote),
-                    source_is_compacted: settings.is_compacted(&topic.name),
+                    source_is_compacted: settings.is_compacted(
+                        &topic.name,
+                        remote,
+                        self.context.flow.keeps_offsets(&topic.name),
+                    ),
                     delete_retention_ms: settings.delete_retention_ms(&topic.name),
                     already_copied: self.copied_ahead.get(&name, [topic.id, remote_topic.id]),
                     shards_of_flow: shards.of_flow(),

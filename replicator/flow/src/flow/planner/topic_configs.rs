@@ -183,9 +183,13 @@ impl Settings {
         value_of(&self.source, topic, "delete.retention.ms")?.parse().ok()
     }
 
-    /// A source topic of which nothing is known may be compacted.
-    pub(super) fn is_compacted(&self, topic: &str) -> bool {
-        value_of(&self.source, topic, "cleanup.policy").is_none_or(|policy| policy.contains("compact"))
+    /// A source topic of which nothing is known may be compacted. With equal offsets its holes would then get fillers, which only a remote
+    /// topic that is compacted removes again.
+    pub(super) fn is_compacted(&self, topic: &str, remote: &str, keeps_offsets: bool) -> bool {
+        let compacts =
+            |settings, topic| Some(value_of(settings, topic, "cleanup.policy")?.contains("compact"));
+        compacts(&self.source, topic)
+            .unwrap_or_else(|| !keeps_offsets || compacts(&self.target, remote) == Some(true))
     }
 }
 
