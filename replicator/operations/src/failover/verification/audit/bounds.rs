@@ -19,7 +19,9 @@ use super::shared::{Found, place_of};
 use super::tombstones::is_repair;
 
 /// A gap begins with the batch that has caused it, so little of it is read.
-const GAP_BYTES: i32 = 16 << 10;
+const GAP_BYTES: i64 = 16 << 10;
+/// Most gaps are a few markers, which are smaller than this.
+const BYTES_PER_OFFSET: i64 = 100;
 const GAP_FETCHES: usize = 2;
 
 /// A look at each partition for which both clusters answer.
@@ -90,7 +92,8 @@ pub(super) async fn writers(
     for range in ranges {
         let mut next = range.start;
         for _ in 0..GAP_FETCHES {
-            let records = reader.fetch(&leader, next, GAP_BYTES).await?.records.unwrap_or_default();
+            let bytes = (range.end - next).saturating_mul(BYTES_PER_OFFSET).min(GAP_BYTES) as i32;
+            let records = reader.fetch(&leader, next, bytes).await?.records.unwrap_or_default();
             for entry in closed_batches(records.into_bytes()) {
                 let (first, behind, writer) = match entry.map_err(|error| reader.batch(next, error))? {
                     Entry::Closed(batch) => {

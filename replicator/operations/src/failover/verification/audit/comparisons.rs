@@ -118,6 +118,12 @@ impl Comparisons {
             // Nothing explains a key that only one side has, however old it is.
             copied.begin = Bound::default();
         }
+        // Where neither log has deleted anything, whatever precedes the first copy is compared too.
+        let are_whole = from.source == 0 && seen.look.source_start == 0 && seen.look.target_log.start == 0;
+        if are_whole && must_have_all && !settings.is_compacted && self.without_writers.contains(&seen.place)
+        {
+            from.target = 0;
+        }
         while from.source < end.source {
             let Compared { mut found, next, not_found, .. } = match self
                 .confirmed(pace, seen, &copied, from)

@@ -38,7 +38,7 @@ const ROUND_LIMIT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_secs(1);
 /// Between writes of the progress, and before and between walks.
 const SLOW_INTERVAL: Duration = Duration::from_secs(60);
-/// Before a group whose place was not found is sought again.
+/// The pause before a group without a place is sought again doubles up to this.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(600);
 /// Reading the stored positions and maps takes at most one part in so many of the time.
 const PARTS_OF_TIME: u32 = 20;
@@ -65,8 +65,8 @@ pub(super) struct Auditor {
     comparing: JoinSet<Result<(), VerifyError>>,
     /// At most one search for the places of groups.
     placing: JoinSet<Result<(), VerifyError>>,
-    /// When each group was last sought in each partition.
-    sought_at: BTreeMap<(String, Place), Instant>,
+    /// When each group was last sought in each partition, and the pause from then on.
+    sought_at: BTreeMap<(String, Place), (Instant, Duration)>,
     sides_due: Instant,
     walk_due: Instant,
     store_due: Instant,
@@ -228,15 +228,19 @@ impl Auditor {
     /// Starts a search for the groups that precede the offset map, and returns the result of the last one.
     fn place_groups(&mut self, target: &Cluster, moves: &Moves) -> Result<(), VerifyError> {
         let last = self.placing.try_join_next().and_then(Result::ok).unwrap_or(Ok(()));
-        self.sought_at.retain(|_, at| last.is_ok() && at.elapsed() < SEARCH_INTERVAL);
         if self.placing.is_empty() && self.flow.sync_groups {
-            let mut unplaced = earlier_groups::unplaced(&self.shared);
+            let (mut unplaced, before) =
+                (earlier_groups::unplaced(&self.shared), std::mem::take(&mut self.sought_at));
             unplaced.retain(|one| {
-                !moves.involved.contains(&one.place.0)
-                    && !self.sought_at.contains_key(&(one.group.clone(), one.place.clone()))
+                let key = (one.group.clone(), one.place.clone());
+                let (sought, is_due) = match before.get(&key) {
+                    Some(&(at, pause)) if at.elapsed() < pause => ((at, pause), false),
+                    Some((_, pause)) => ((Instant::now(), SEARCH_INTERVAL.min(*pause * 2)), true),
+                    None => ((Instant::now(), INTERVAL), true),
+                };
+                self.sought_at.insert(key, sought);
+                is_due && !moves.involved.contains(&one.place.0)
             });
-            self.sought_at
-                .extend(unplaced.iter().map(|one| ((one.group.clone(), one.place.clone()), Instant::now())));
             if !unplaced.is_empty() {
                 self.placing.spawn_local(earlier_groups::place(
                     self.shared.clone(),
@@ -315,13 +319,7 @@ impl Auditor {
         let shared = self.shared.clone();
         let (context, applied) = (&shared.context, shared.context.control.applied_flows());
         let routes = Routes::new(applied.flows.iter().filter(|flow| self.will_run(flow)));
-        gaps.retain_mut(|(seen, ranges)| {
-            if self.flow.keeps_offsets(&seen.place.0) {
-                // Markers fill its gaps, and another writer before a copy makes the partition `shifted`.
-                ranges.retain(|range| range.start >= seen.look.position.target);
-            }
-            !ranges.is_empty() && !self.is_copied_back(&routes, seen)
-        });
+        gaps.retain(|(seen, _)| !self.is_copied_back(&routes, seen));
         let (gaps, mut result, mut read) = (self.in_turn(gaps), Ok(()), Vec::new());
         for some in gaps.chunks(AT_ONCE) {
             let reads = Vec::from_iter(some.iter().map(|(seen, ranges)| async move {
