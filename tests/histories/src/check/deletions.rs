@@ -24,8 +24,9 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
 /// Whether the flow says that it cannot follow a deletion, and the history has a reason for that.
 pub(super) fn is_held_back(facts: &Facts, pair: Pair) -> bool {
     use Circumstance::*;
-    let has_cause =
-        [Damage, DeletedTopic, Recopy, StrayWrite, TwoWay, Graph, Move].into_iter().any(|one| facts.has(one));
+    let has_cause = [Damage, DeletedTopic, Recopy, StrayWrite, OtherTool, TwoWay, Graph, Move]
+        .into_iter()
+        .any(|one| facts.has(one));
     // A broker that restarts begins a new leader epoch.
     let has_new_epoch = facts.has_restarted_broker || facts.has(Election);
     (has_cause || has_new_epoch && facts.named.iter().any(|named| named.flow == pair))

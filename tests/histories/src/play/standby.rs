@@ -97,7 +97,7 @@ async fn copy(stage: &mut Stage, flow: Flow, topic: Topic, has_hole: bool) -> Re
     for from in originals {
         let to = LogId { site: flow.pair.target, name: name.clone(), partition: from.partition };
         if stage.facts().logs.contains_key(&to) {
-            stage.facts().troubled_topics.extend(has_hole.then_some(topic));
+            stage.facts().troubled_topics.insert(topic);
             let count = continue_copy(stage, &from, &to, has_hole).await?;
             stage.tell_result(format_args!("It has copied {count} records to {to}."));
         }
