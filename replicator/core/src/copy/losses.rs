@@ -214,28 +214,20 @@ impl LossRules<'_> {
 
     /// Everything that was fetched before a truncation is at the target or was dropped, so it is known what the target has of it.
     fn on_drained(&mut self, truncation: Truncation) -> Vec<LossAction> {
-        let Truncation { offset, kind, .. } = truncation;
-        let position = self.replicator.position().source_offset;
-        let (first_offset, last_offset) =
-            (offset.min(position), position + self.replicator.uncounted_records() - 1);
-        let may_begin_earlier = kind == kind.or_earlier();
-        if last_offset < first_offset && !may_begin_earlier {
+        let first_offset = truncation.offset.min(self.replicator.position().source_offset);
+        let Some(loss) = self.loss_at(truncation) else {
             // None of the lost records reached the target, so the copy still agrees with the source.
             if self.replicator.may_leave_truncation() {
                 self.replicator.forget_truncation();
             }
             return Vec::new();
-        }
-        let (reason, policy) = match kind {
-            TruncationKind::Shortened | TruncationKind::ShortenedEarlier => {
-                (StateName::Truncated, self.policies.on_truncated)
-            }
-            TruncationKind::Replaced | TruncationKind::ReplacedEarlier => {
-                (StateName::Diverged, self.policies.on_diverged)
-            }
         };
-        let known_first = if may_begin_earlier { -1 } else { first_offset };
-        let loss = Loss::new(reason, (known_first, last_offset));
+        let reason = loss.reason;
+        let policy = if reason == StateName::Truncated {
+            self.policies.on_truncated
+        } else {
+            self.policies.on_diverged
+        };
         self.replicator.note_lost_source();
         if policy == LossPolicy::Stop {
             self.replicator.stop_at_truncation(truncation, stopped_for(loss));
@@ -254,6 +246,18 @@ impl LossRules<'_> {
         self.leave_out_refused_below(first_offset);
         actions.extend([LossAction::Record(loss), LossAction::StorePosition]);
         actions
+    }
+
+    /// The copied offsets that the source has lost, if there can be any.
+    fn loss_at(&self, Truncation { offset, kind, .. }: Truncation) -> Option<Loss> {
+        let position = self.replicator.position().source_offset;
+        let first_offset = if kind == kind.or_earlier() { -1 } else { offset.min(position) };
+        let last_offset = position + self.replicator.uncounted_records() - 1;
+        let reason = match kind {
+            TruncationKind::Shortened | TruncationKind::ShortenedEarlier => StateName::Truncated,
+            TruncationKind::Replaced | TruncationKind::ReplacedEarlier => StateName::Diverged,
+        };
+        (first_offset <= last_offset).then(|| Loss::new(reason, (first_offset, last_offset)))
     }
 
     /// Call this after the partition has taken in the target's end, which may show that the target lost records.
@@ -394,7 +398,7 @@ impl LossRules<'_> {
     }
 
     /// An operator moves the partition to another source offset. The partition must be idle. Records that the target has lost stay
-    /// lost if they are below that offset.
+    /// lost if they are below that offset. A reset to the position says that a source has its records back, and any other that it has not.
     pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
         let (position, repeated_before) =
             (self.replicator.position().source_offset, self.replicator.repeated());
@@ -404,7 +408,16 @@ impl LossRules<'_> {
                 (last_offset >= first_offset.max(0))
                     .then(|| Loss::new(StateName::Truncated, (first_offset, last_offset)))
             }
-            _ => None,
+            _ => {
+                let truncation =
+                    self.replicator.position().noticed_loss.at_source.filter(|_| offset != position);
+                let mut loss = truncation.and_then(|truncation| self.loss_at(truncation));
+                // The operator has found out where it begins.
+                loss.iter_mut()
+                    .filter(|loss| loss.first_offset < 0 && offset < position)
+                    .for_each(|loss| loss.first_offset = offset);
+                loss
+            }
         };
         self.replicator.forget_truncation();
         self.replicator.reset_to(offset);

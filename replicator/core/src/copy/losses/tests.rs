@@ -222,6 +222,18 @@ fn a_truncation_has_a_known_start_only_behind_a_record() {
     }
 }
 
+#[test]
+fn a_reset_lists_what_the_source_has_lost_unless_it_keeps_the_position() {
+    for (offset, lost) in [(0, Some((90, 99))), (100, None)] {
+        let mut partition = Partition::new(running(100, 100), LossPolicy::Stop);
+        partition.truncate(90, 90);
+        partition.poll();
+        let recorded = lost.map(|range| LossAction::Record(Loss::new(StateName::Truncated, range)));
+        let expected = Vec::from_iter(recorded.into_iter().chain([LossAction::StorePosition]));
+        assert_eq!(partition.apply(|rules| rules.reset(offset)), expected, "{offset}");
+    }
+}
+
 /// A compacted topic that was copied up to offset 110 in leader epoch 1. The source says that its epoch 0 reaches `end_offset`.
 fn without_the_last_epoch(end_offset: i64) -> Partition {
     let mut partition = Partition::new(running(100, 100), LossPolicy::Stop);
