@@ -74,7 +74,10 @@ pub struct PartitionAudit {
     begin: OffsetPair,
     pub deletions: Deletions,
     /// The target's offsets below this one have been searched for other writers.
-    pub writers_until: i64,
+    writers_until: i64,
+    /// The target's offsets from this one to the start of the map are searched too, unless level 2 compares them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    earlier_from: Option<i64>,
     /// Where level 2 continues. A target offset of -1 has to be searched for.
     pub due: Option<OffsetPair>,
     /// The source offset that the present pass of level 3 has reached.
@@ -96,13 +99,15 @@ impl PartitionAudit {
     pub fn new(look: &Look) -> Self {
         let begin = begin_of(look);
         let continues_copy = look.era == 0 && begin.target > 0 && begin.source > look.source_start;
+        let copies_all = [0, look.source_start].contains(&begin.source);
         Self {
             remote_topic_id: look.remote_topic_id,
             era: look.era,
             begin,
             deletions: Deletions::new(look),
             // Applications have rightly written there while it was the active side.
-            writers_until: if look.era == 0 { first_own(begin) } else { look.target_log.end },
+            writers_until: if look.era == 0 { begin.target } else { look.target_log.end },
+            earlier_from: (look.era == 0 && begin.target > 0 && copies_all).then_some(0),
             due: continues_copy.then_some(OffsetPair { source: look.source_start, target: -1 }),
             ..Self::default()
         }
@@ -129,6 +134,11 @@ impl PartitionAudit {
             let from = self.due.map_or(from, |due| due.source.min(from));
             *self = Self {
                 writers_until: self.writers_until.min(begin.target),
+                // The new map lacks the gaps of the old one.
+                earlier_from: self
+                    .earlier_from
+                    .or(Some(self.writers_until))
+                    .filter(|from| *from < begin.target),
                 due: Some(OffsetPair { source: from, target: -1 }),
                 ..Self::new(look)
             };
@@ -204,12 +214,25 @@ impl PartitionAudit {
     pub fn unexplained(&mut self, look: &Look) -> Vec<Range<i64>> {
         let stands_still = self.last_position.replace(look.position.target) == Some(look.position.target);
         let behind = stands_still.then_some(look.position.target..look.target_log.end);
-        let from = self.writers_until.max(look.target_log.start);
-        let (begin, gaps) = (begin_of(look), look.map.gaps.iter().rev().cloned());
-        let all = [first_own(begin)..begin.target].into_iter().chain(gaps).chain(behind);
-        all.map(|range| range.start.max(from)..range.end.min(look.target_log.end))
+        let earlier = self.earlier_from.filter(|_| self.due.is_none()).map(|from| from..self.begin.target);
+        let later = look.map.gaps.iter().rev().cloned().chain(behind);
+        let all =
+            earlier.into_iter().chain(later.map(|range| range.start.max(self.writers_until)..range.end));
+        all.map(|range| range.start.max(look.target_log.start)..range.end.min(look.target_log.end))
             .filter(|range| !range.is_empty())
             .collect()
+    }
+
+    /// These [`Self::unexplained`] offsets have been read.
+    pub fn on_searched(&mut self, ranges: &[Range<i64>]) {
+        self.earlier_from.take_if(|_| ranges.iter().any(|range| range.start < self.begin.target));
+        self.writers_until = ranges.iter().map(|range| range.end).fold(self.writers_until, i64::max);
+    }
+
+    /// Level 2 has compared the offsets below `next`.
+    pub fn on_compared(&mut self, next: OffsetPair, now_ms: i64) {
+        self.due = Some(next).filter(|next| next.source < self.begin.source);
+        (self.earlier_from, self.compared_at_ms) = (None, Some(now_ms));
     }
 
     /// Where level 2 ends.
@@ -264,11 +287,6 @@ impl PartitionAudit {
         self.compared_at_ms
             .map(|_| self.due.map(|due| due.source).or(self.walked).unwrap_or(self.begin.source))
     }
-}
-
-/// The target offset from which on no record can be another tool's copy. Nothing precedes the source's very first offset.
-fn first_own(begin: OffsetPair) -> i64 {
-    if begin.source == 0 { 0 } else { begin.target }
 }
 
 fn begin_of(look: &Look) -> OffsetPair {
@@ -347,14 +365,24 @@ mod tests {
     }
 
     #[test]
-    fn records_before_the_copy_of_the_first_offset_are_read() {
-        for (begin, era, expected) in [((0, 6), 0, Some(0..6)), ((7, 6), 0, None), ((0, 6), 1, None)] {
-            let look = look(begin, 0, era);
-            assert_eq!(
-                PartitionAudit::new(&look).unexplained(&look),
-                Vec::from_iter(expected),
-                "{begin:?} {era}"
-            );
+    fn records_before_the_map_are_read_once_unless_they_are_compared() {
+        for (case, first, next, expected) in [
+            ("nothing at the source precedes them", look((0, 6), 0, 0), None, Some(0..6)),
+            ("nor does anything now", look((7, 6), 7, 0), None, Some(0..6)),
+            ("a copy that is continued", look((7, 6), 0, 0), None, None),
+            ("a map that has forgotten its start", look((7, 6), 9, 0), None, None),
+            ("a move", look((0, 6), 0, 1), None, None),
+            ("a restart that cannot be compared", look((0, 0), 0, 0), Some(look((2, 14), 0, 0)), Some(0..14)),
+        ] {
+            let (mut audit, next) = (PartitionAudit::new(&first), next.unwrap_or(first));
+            if audit.follow(&next).is_some() {
+                assert_eq!(audit.unexplained(&next), [], "{case}");
+                audit.due = None;
+            }
+            let ranges = audit.unexplained(&next);
+            assert_eq!(ranges, Vec::from_iter(expected), "{case}");
+            audit.on_searched(&ranges);
+            assert_eq!(audit.unexplained(&next), [], "{case}");
         }
     }
 

@@ -199,7 +199,7 @@ async fn delete(
         };
         allowed.extend(below.iter().filter(|below| Some(**below) > start).map(|below| (place(one), *below)));
         let result = below.and_then(|below| match below < one.below {
-            true => Err(format!("offset {below} holds a record that the flow did not copy, and DeleteRecords would remove that too")),
+            true => Err(format!("offset {below} holds a record that the flow did not copy, and DeleteRecords would remove that too. If nobody needs it, delete the records below offset {} with `kafka-delete-records.sh`", one.below)),
             false => Ok(()),
         });
         results.insert(place(one), (one.index, result));

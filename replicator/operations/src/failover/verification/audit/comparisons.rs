@@ -147,10 +147,7 @@ impl Comparisons {
             if let Some(range) = not_found.filter(|range| must_have_all && !is_in_ledger(range)) {
                 found.extend(self.look_anywhere(pace, seen, &copied, range).await?.map(|kind| (kind, range)));
             }
-            let due = Some(next).filter(|next| next.source < end.source);
-            self.shared
-                .conclude(seen, &found, |audit| (audit.due, audit.compared_at_ms) = (due, Some(unix_ms())))
-                .await?;
+            self.shared.conclude(seen, &found, |audit| audit.on_compared(next, unix_ms())).await?;
             if next == from {
                 break;
             }

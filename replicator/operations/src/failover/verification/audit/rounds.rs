@@ -346,8 +346,7 @@ impl Auditor {
             };
             let sides = self.sides.as_ref().filter(|_| !self.is_copied_back(&routes, seen));
             let found = sides.map(|(_, sides)| bounds::strays(sides, writers)).unwrap_or_default();
-            let until = ranges.iter().map(|range| range.end).max().unwrap_or(0);
-            shared.conclude(seen, &found, |audit| audit.writers_until = until).await?;
+            shared.conclude(seen, &found, |audit| audit.on_searched(ranges)).await?;
         }
         result
     }
