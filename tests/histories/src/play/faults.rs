@@ -139,6 +139,7 @@ async fn forget_unstored_moves(stage: &Stage) -> Result<()> {
 fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.circumstances.insert(Circumstance::Damage);
     facts.damaged.insert(site);
+    facts.accepted.clear();
     facts.stay += 1;
     facts.forget_unseen_strays(site, only);
     facts.calm.forget_sync();

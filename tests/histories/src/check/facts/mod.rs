@@ -69,6 +69,8 @@ pub(crate) struct Facts {
     pub(in crate::check) named_at: BTreeMap<Named, (i64, usize)>,
     /// The entries that were still waiting for a person when Strait last listed them.
     pub(crate) open: BTreeSet<Named>,
+    /// What any daemon has listed as accepted, with its time. The others learn of that a moment later, unless a cluster loses it.
+    pub(crate) accepted: BTreeSet<(Named, i64)>,
     /// The source logs for which a flow has a position, so that it can tell what is deleted there.
     pub(crate) followed: BTreeSet<LogId>,
     /// Where each log ended at the last look during which a cluster was refusing requests.
@@ -173,6 +175,7 @@ impl Facts {
             status: Status::default(),
             named: BTreeSet::new(),
             named_at: BTreeMap::new(),
+            accepted: BTreeSet::new(),
             open: BTreeSet::new(),
             followed: BTreeSet::new(),
             refused_until: BTreeMap::new(),
@@ -226,7 +229,10 @@ impl Facts {
         if self.named_at.get(&named).is_none_or(|(earlier_ms, _)| *earlier_ms < at_ms) {
             self.named_at.insert(named.clone(), (at_ms, self.records.len()));
         }
-        match is_open {
+        if !is_open {
+            self.accepted.insert((named.clone(), at_ms));
+        }
+        match is_open && !self.accepted.contains(&(named.clone(), at_ms)) {
             true => self.open.insert(named.clone()),
             false => self.open.remove(&named),
         };
