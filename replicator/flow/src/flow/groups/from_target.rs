@@ -87,12 +87,17 @@ impl GroupTask {
         let asked: ByPartition<Vec<i64>> =
             offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
         let mut answers = reverse.copied_from(&asked, Sought::Next, asks_source).await?;
+        let mut records = reverse.maps.records_of_source(&opposite_flow, offsets.keys()).await;
+        let have_clients_moved = records.values().any(|records| records.have_clients_moved);
+        // Only a move proves that nothing before the map is a copy. The first question has read whether there was one.
+        if asks_source && !have_clients_moved {
+            answers = reverse.copied_from(&asked, Sought::NextIfMapped, false).await?;
+        }
         // Its map says nothing about our topic if it copies the remote topic to another one.
         let pairs = offsets.keys().map(|topic| (remote(topic), topic));
         let pairs = reverse.maps.copied_pairs(&opposite_flow, pairs).await.into_iter();
         let opposite =
             pairs.filter_map(|(remote, topic)| Some((topic.clone(), answers.remove(&remote)?))).collect();
-        let mut records = reverse.maps.records_of_source(&opposite_flow, offsets.keys()).await;
         // A paused flow counts, because it will bring the records when it resumes.
         let flows = self.context.status.active_flows();
         let is_configured =
@@ -111,7 +116,7 @@ impl GroupTask {
         }
         let own_copies = self.own_copies(&opposite).await?;
         let [mut following, mut preceding, mut own_ends] = [(); 3].map(|()| InTurn::new());
-        if records.values().any(|records| records.have_clients_moved) {
+        if have_clients_moved {
             for (found, step, sought) in
                 [(&mut following, 1, Sought::Next), (&mut preceding, -1, Sought::NextOrLast)]
             {

@@ -78,7 +78,9 @@ pub(super) enum LostCopies {
 pub(in crate::flow) enum Sought {
     /// The first one at that offset or after it.
     Next,
-    /// The same, but the last one of all if none follows.
+    /// The same, but unknown before a map that begins behind the source's first offset, because earlier copies may lie there.
+    NextIfMapped,
+    /// The same as `Next`, but the last one of all if none follows.
     NextOrLast,
 }
 
@@ -251,6 +253,13 @@ impl PeerOffsets {
         }
         // The copy can begin in the middle of the target's log, after records that applications wrote there.
         let locate = |map: &OffsetMap, offset: i64| match offset.max(map.translates_from().target) {
+            first
+                if first > offset
+                    && map.translates_from().source > 0
+                    && matches!(sought, Sought::NextIfMapped) =>
+            {
+                Located::Known(Translation::Forgotten)
+            }
             offset if offset < map.end().target => Direction::ToSource.locate(map, offset),
             _ if matches!(sought, Sought::NextOrLast) => {
                 Direction::ToSource.locate(map, map.end().target - 1)
