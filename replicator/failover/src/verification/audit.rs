@@ -75,7 +75,7 @@ pub struct PartitionAudit {
     pub deletions: Deletions,
     /// The target's offsets below this one have been searched for other writers.
     writers_until: i64,
-    /// The target's offsets from this one to the start of the map are searched too, unless level 2 compares them.
+    /// The target's offsets from this one to the start of the map are searched too, unless level 2 finds them to be copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     earlier_from: Option<i64>,
     /// Where level 2 continues. A target offset of -1 has to be searched for.
@@ -229,10 +229,11 @@ impl PartitionAudit {
         self.writers_until = ranges.iter().map(|range| range.end).fold(self.writers_until, i64::max);
     }
 
-    /// Level 2 has compared the offsets below `next`.
-    pub fn on_compared(&mut self, next: OffsetPair, now_ms: i64) {
+    /// Level 2 has compared the offsets below `next`. Where the logs differ, another producer's record can pass for an altered copy.
+    pub fn on_compared(&mut self, next: OffsetPair, are_equal: bool, now_ms: i64) {
         self.due = Some(next).filter(|next| next.source < self.begin.source);
-        (self.earlier_from, self.compared_at_ms) = (None, Some(now_ms));
+        self.earlier_from.take_if(|_| are_equal && self.due.is_none());
+        self.compared_at_ms = Some(now_ms);
     }
 
     /// Where level 2 ends.

@@ -147,7 +147,9 @@ impl Comparisons {
             if let Some(range) = not_found.filter(|range| must_have_all && !is_in_ledger(range)) {
                 found.extend(self.look_anywhere(pace, seen, &copied, range).await?.map(|kind| (kind, range)));
             }
-            self.shared.conclude(seen, &found, |audit| audit.on_compared(next, unix_ms())).await?;
+            self.shared
+                .conclude(seen, &found, |audit| audit.on_compared(next, found.is_empty(), unix_ms()))
+                .await?;
             if next == from {
                 break;
             }
