@@ -11,7 +11,7 @@ impl Flow {
     /// Remembers what a partition shows of late records. An operator's reset makes the partition itself forget them.
     pub(crate) fn note_late(&self, place: &TopicPartition, replicator: &PartitionReplicator) {
         let Some(alignment) = &replicator.position().alignment else { return };
-        if !replicator.takes_requests() && !self.tolerates_writer(place) {
+        if (!replicator.takes_requests() || alignment.is_padding) && !self.tolerates_writer(place) {
             return;
         }
         let late = alignment.late.iter();
@@ -22,7 +22,7 @@ impl Flow {
             .extend(late.map(|late| (late.first_offset, late.last_offset)));
     }
 
-    /// A flow refuses to keep the offsets of a remote partition that has records before its first position is stored.
+    /// A flow refuses to keep the offsets of a remote partition that has records before its first position is stored and its start is padded.
     pub(crate) fn tolerates_writer(&self, place: &TopicPartition) -> bool {
         !self.keeps_offsets || self.late.borrow().contains_key(place)
     }
