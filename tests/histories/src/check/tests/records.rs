@@ -153,7 +153,7 @@ fn a_report_counts_only_once_it_is_accepted_and_only_if_the_loss_had_a_cause() {
         let mut facts = copied(Topic::Orders, &[0, 2]);
         facts.damaged.extend(is_damaged.then_some(West));
         let named = list(&mut facts, reason, (1, 1));
-        facts.note_listed(named, 0, is_open);
+        facts.note_listed(named, 1, is_open);
         assert_eq!(symptoms(&facts).is_empty(), is_right, "{reason} {is_damaged} {is_open}");
     }
 }

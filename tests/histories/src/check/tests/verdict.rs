@@ -36,7 +36,7 @@ fn a_loss_rules_out_protected_until_it_is_accepted() {
         let mut facts = copied(Topic::Orders, &[0, 2]);
         facts.records[1].is_oversized = true;
         let named = list(&mut facts, "refused", (1, 1));
-        facts.note_listed(named, 0, is_open);
+        facts.note_listed(named, 1, is_open);
         assert_eq!(judge(facts, "protected", [0, 30]), is_open.then_some(Symptom::WronglyProtected));
     }
 }
