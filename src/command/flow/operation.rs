@@ -58,7 +58,7 @@ pub(super) struct OperationArguments {
     #[arg(long)]
     no_deny_writes: bool,
     /// When to disconnect clients from the old cluster and make them bootstrap again. This works only if that cluster runs
-    /// `strait broker`. With `always`, it happens even while consumer groups are active, so Java consumers may miss records.
+    /// `strait broker`. With `always`, it happens even while consumer groups are active, so consumers may miss or reread records.
     #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
     send_clients_away: String,
     /// Treat the producers as stopped once no record has been written for this long.

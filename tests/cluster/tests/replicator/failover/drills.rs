@@ -11,7 +11,7 @@ use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::produce::{Load, Stream};
 use strait_cluster_tests::strait::{Plan, Strait};
-use strait_cluster_tests::wait::Attempt;
+use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{admin, binary, settings, topic};
 
@@ -58,6 +58,16 @@ impl Sites {
         })
     }
 
+    fn wait_for_synced_groups(&self) {
+        wait::until("the step `await_clients`", LIMIT, || {
+            let operation = self.strait.get(&format!("/v1/flows/{FLOW}/operation"))?;
+            let step = operation["steps"].as_array().and_then(|steps| steps.last()?["step"].as_str());
+            let is_reached = step.is_some_and(|step| step == "await_clients");
+            Ok(if is_reached { Attempt::Done(()) } else { Attempt::NotYet(operation.to_string()) })
+        })
+        .expect("the move waits for the consumer");
+    }
+
     fn begin_isolation(&mut self) {
         self.strait.change("POST", DRILLS, &json!({ "mode": "isolate" })).expect("begun");
         self.strait.wait_state(FLOW, "paused", LIMIT).expect("isolated");
@@ -102,8 +112,12 @@ fn applications(producer: Kind, address: &str) -> [Application; 2] {
         (Kind::Librdkafka, Role::Consumer { group: "billing".to_owned() }),
     ];
     roles.map(|(kind, role)| {
-        let options =
+        let mut options =
             Options { patience: Duration::from_secs(600), ..Options::new("shop", &[address], &[ORDERS]) };
+        if matches!(role, Role::Consumer { .. }) {
+            // It would otherwise follow the producer as soon as clients are sent away, and reread records.
+            options.settings.push(("metadata.recovery.strategy".to_owned(), "none".to_owned()));
+        }
         Application::start(kind, role, options).expect("started")
     })
 }
@@ -134,6 +148,8 @@ fn drills_move_clients_that_follow_the_bootstrap_address() {
         let report = std::thread::scope(|scope| {
             let drill = scope.spawn(|| sites.drill(&format!("{mode} --send-clients-away always"), 0));
             wait_at(&applications[..1], side);
+            // The consumer would reread records if it came before the group's final offsets.
+            sites.wait_for_synced_groups();
             applications[1].move_to(&server.address()).expect("told");
             drill.join().expect("it passes")
         });
