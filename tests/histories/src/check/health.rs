@@ -94,20 +94,17 @@ pub(super) fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
         let mut at_source = facts.committed.iter().filter(|((_, log), _)| *log == route.from);
         at_source.any(|((group, _), offset)| {
             !facts.committed.contains_key(&(*group, route.to.clone()))
-                && (has_cause || has_ring(facts) || is_leftover(facts, route, *offset))
+                && (has_cause || has_ring(facts) || lacks_next_record(facts, route, *offset))
         })
     };
     routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
 }
 
-/// Whether the next record from this offset on is the copy of a deleted topic's record, which Strait does not copy back.
-fn is_leftover(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
+/// Whether the target lacks the next record from this offset on, so that a group has no place there. `records.rs` judges why it does.
+fn lacks_next_record(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
     let entries = facts.logs.get(&route.from).into_iter().flat_map(|log| &log.entries);
     let next = entries.filter(|entry| entry.offset >= offset).find_map(|entry| entry.record);
-    next.is_some_and(|id| {
-        let record = &facts.records[id];
-        record.is_deleted && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
-    })
+    next.is_some_and(|id| facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id)))
 }
 
 /// Whether flows that keep the names of topics go round three or more clusters.
@@ -271,6 +268,11 @@ pub(crate) fn check_difference(facts: &Facts, flow: &str, topic: &str, kind: &st
         "written_at_target" => &[StrayWrite, OtherTool],
         "missing_at_target" if lacks_any(facts, flow, topic) => return None,
         "missing_at_target" => &[Damage, Recopy, Expiry, OtherTool],
+        "altered_at_target" | "kept_at_target"
+            if Pair::parse(flow).is_some_and(|flow| facts.has_unfenced_request(flow)) =>
+        {
+            return None;
+        }
         "altered_at_target" => &[Damage, Recopy],
         "kept_at_target" => &[Damage, Days, DeletedTopic],
         "not_compared" => &[],

@@ -284,6 +284,8 @@ fn stray(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<
     let is_stray =
         |record: &RecordId| facts.records[*record].is_at_standby && facts.records[*record].log == *id;
     let first = facts.describe(log.records().filter(is_stray).find(|record| !reports.name_in(id, *record))?);
+    // A log that is no longer the copy of anything is not called protected either.
+    routes(facts).iter().find(|route| route.to == *id)?;
     Some(Failure::new(Symptom::StrayRecord, format!("{id} has {first} of another producer")))
 }
 
@@ -320,7 +322,10 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Opt
         // If its own cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
         let is_withdrawn = record.lost_at.contains(&record.log.site) && reports.name(newer);
         let is_lost = record.destroyed_at.contains(&id.site) && log.records().all(|present| present != newer);
-        let is_right = is_lost || is_withdrawn || record.not_expected_at.contains(&id.site);
+        let is_right = is_lost
+            || is_withdrawn
+            || reports.explain_old_value(id, record.key)
+            || record.not_expected_at.contains(&id.site);
         (!is_right && !record.is_optional() && !facts.records[older].is_optional()).then(|| {
             let detail = format!(
                 "{id} ends with {}, although it has had the newer {}",

@@ -9,6 +9,7 @@ use super::{Circumstance, Facts, LogId, Named, RecordId};
 /// The audit's word for another producer's records. Like the next one, it has offsets of the target.
 const WRITTEN_AT_TARGET: &str = "written_at_target";
 const KEPT_AT_TARGET: &str = "kept_at_target";
+const ALTERED_AT_TARGET: &str = "altered_at_target";
 
 pub(crate) fn has_target_offsets(reason: &str) -> bool {
     [WRITTEN_AT_TARGET, KEPT_AT_TARGET].contains(&reason)
@@ -54,6 +55,17 @@ impl<'a> Reports<'a> {
         self.about(id).any(|named| named.log == *log)
     }
 
+    /// Whether a flow on the way to this log has reported that a late request has replaced the last value of a key.
+    pub(super) fn explain_old_value(&self, log: &LogId, key: u8) -> bool {
+        let of_key = self.by_record.iter().filter(|(id, _)| {
+            log.is_of(self.facts.records[**id].topic) && self.facts.records[**id].key == key
+        });
+        of_key.flat_map(|(_, reports)| reports).any(|named| {
+            self.facts.has_unfenced_request(named.flow)
+                && self.facts.setup.sites_behind(named.flow).contains(&log.site)
+        })
+    }
+
     /// Whether a flow at either end of the route has said that the route's end lacks the record, and could not help that.
     pub(super) fn explain_absence(&self, route: &Route<'_>, id: RecordId) -> bool {
         let is_own = self.facts.records[id].log.site == route.to.site;
@@ -88,6 +100,7 @@ fn has_cause(facts: &Facts, named: &Named, id: RecordId) -> bool {
         Some("skipped") => facts.has(Recopy),
         Some("retention_gap") => record.is_tombstone || record.destroyed_at.contains(&flow.source),
         Some("missed_tombstones") => record.is_tombstone,
+        Some(ALTERED_AT_TARGET) if facts.has_unfenced_request(flow) => true,
         Some("refused") => {
             record.is_oversized || [Recopy, TimestampLimit, Graph].into_iter().any(|one| facts.has(one))
         }

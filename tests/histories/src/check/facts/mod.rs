@@ -224,6 +224,11 @@ impl Facts {
         self.refused_until.extend(ends);
     }
 
+    /// Whether a request may have arrived late that has no producer id by which the target could refuse it.
+    pub(in crate::check) fn has_unfenced_request(&self, flow: Pair) -> bool {
+        self.has(Circumstance::LateRequest) && self.anonymous_flows.contains(&flow)
+    }
+
     /// Takes in a loss or a difference that Strait lists. It cannot be about records that are written later.
     pub(crate) fn note_listed(&mut self, named: Named, at_ms: i64, is_open: bool) {
         if self.named_at.get(&named).is_none_or(|(earlier_ms, _)| *earlier_ms < at_ms) {
