@@ -3,7 +3,7 @@
 //! 1. In every round, the bounds of both logs are set against the offset map. Records are read only where the two disagree.
 //! 2. Source offsets below the map are compared once: all of a copy that the flow has continued, and the last ones before any later
 //!    restart of the map. Those from before a move are not, because the move has accounted for them. The keys of a compacted partition
-//!    are compared after the flow has read it late.
+//!    are compared after the flow has read it late, or may have written to it late.
 //! 3. A slow walk compares the offsets in the map, and begins again a day later at the earliest.
 
 use std::ops::Range;
@@ -78,6 +78,10 @@ pub struct PartitionAudit {
     /// The target's offsets from this one to the start of the map are searched too, unless level 2 finds them to be copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     earlier_from: Option<i64>,
+    /// Before this target offset, a compacted partition has records without a producer id and without a place in the map. They may come
+    /// from a late request, and have replaced newer values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anonymous_until: Option<i64>,
     /// Where level 2 continues. A target offset of -1 has to be searched for.
     pub due: Option<OffsetPair>,
     /// The source offset that the present pass of level 3 has reached.
@@ -187,7 +191,12 @@ impl PartitionAudit {
 
     /// Whether level 2 has something left to compare.
     pub fn has_due(&self) -> bool {
-        self.due.is_some() || self.late_reads.as_ref().is_some_and(LateReads::is_pending)
+        self.is_due() || self.late_reads.as_ref().is_some_and(LateReads::is_pending)
+    }
+
+    /// Whether level 2 can compare something now.
+    pub fn is_due(&self) -> bool {
+        self.due.is_some() || self.anonymous_until.is_some() || self.late_read().is_some()
     }
 
     /// The offsets for whose sake the keys are to be compared now.

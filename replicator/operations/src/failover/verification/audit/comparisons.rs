@@ -1,14 +1,15 @@
 //! Levels 2 and 3 of the audit, which compare records as a verification does. They work in turns, and keep their progress after each.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use strait_client::ListOffsetsAt;
 use strait_failover::Place;
 use strait_failover::verification::{
-    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionVerification, Scope, Tally,
-    has_lasting_records,
+    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionAudit, PartitionVerification,
+    Scope, Tally, has_lasting_records,
 };
 use strait_replicator_core::offset_map::Bound;
 use strait_replicator_flow::clock::unix_ms;
@@ -83,7 +84,8 @@ impl Comparisons {
         let one = |index: usize| async move {
             let Some((seen, copied)) = this.partitions.get(index) else { return Ok(()) };
             let compared = this.compare_earlier(pace, seen, copied).await;
-            if let Err(error) = compared.and(this.compare_keys(pace, seen, copied).await) {
+            let compared = compared.and(this.compare_keys(pace, seen, copied).await);
+            if let Err(error) = compared.and(this.compare_overwritten(pace, seen, copied).await) {
                 *failure.lock().unwrap_or_else(PoisonError::into_inner) = Err(error);
             }
             Ok(())
@@ -125,22 +127,16 @@ impl Comparisons {
             from.target = 0;
         }
         while from.source < end.source {
-            let Compared { mut found, next, not_found, .. } = match self
-                .confirmed(pace, seen, &copied, from)
-                .await
-            {
-                Ok(Some(compared)) => compared,
-                Ok(None) => return Ok(()),
-                Err(error) if is_passing(&error) => return Err(error),
-                Err(error) => {
-                    warn!(flow = self.shared.id, topic, partition = seen.place.1, %error, "the audit cannot compare the earlier records of a partition");
-                    Compared {
-                        found: vec![(FindingKind::NotCompared, (from.source, end.source - 1))],
-                        next: end,
-                        ..Compared::default()
+            let Compared { mut found, next, not_found, .. } =
+                match self.confirmed(pace, seen, &copied, from).await {
+                    Ok(Some(compared)) => compared,
+                    Ok(None) => return Ok(()),
+                    Err(error) if is_passing(&error) => return Err(error),
+                    Err(error) => {
+                        let found = vec![self.not_compared(seen, from.source..end.source, &error)];
+                        Compared { found, next: end, ..Compared::default() }
                     }
-                }
-            };
+                };
             let is_in_ledger = |(first, last): &(i64, i64)| {
                 copied.losses.iter().any(|lost| (0..=*last).contains(&lost.0) && *first <= lost.1)
             };
@@ -174,6 +170,33 @@ impl Comparisons {
             }
             _ => Some(FindingKind::MissingAtTarget),
         })
+    }
+
+    /// Nothing refuses the late request of a flow without a producer id. Its records are harmless unless they have replaced newer values.
+    async fn compare_overwritten(
+        &self,
+        pace: &Pace,
+        seen: &Seen,
+        copied: &CopiedPartition,
+    ) -> Result<(), VerifyError> {
+        let Some(until) = seen.audit.anonymous_until else { return Ok(()) };
+        let mut copied = copied.clone();
+        copied.end.target = copied.end.target.max(until);
+        let from = OffsetPair { source: copied.begin.source, target: -1 };
+        let found = match self.confirmed(pace, seen, &copied, from).await {
+            Ok(Some(compared)) => compared.found,
+            Ok(None) => return Ok(()),
+            Err(error) if is_passing(&error) => return Err(error),
+            Err(error) => vec![self.not_compared(seen, from.source..copied.end.source, &error)],
+        };
+        let progress = |audit: &mut PartitionAudit| _ = audit.anonymous_until.take_if(|end| *end == until);
+        Ok(self.shared.conclude(seen, &found, progress).await?)
+    }
+
+    fn not_compared(&self, seen: &Seen, offsets: Range<i64>, error: &VerifyError) -> Found {
+        let (flow, (topic, partition)) = (&self.shared.id, &seen.place);
+        warn!(flow, topic, partition, %error, "the audit cannot compare a partition");
+        (FindingKind::NotCompared, (offsets.start, offsets.end - 1))
     }
 
     /// Compares the keys of a partition that the flow has read late, unless it has found no hole there.
@@ -333,8 +356,7 @@ impl Comparisons {
                 Ok(None) => {}
                 Err(error) if is_passing(&error) => result = Err(error),
                 Err(error) => {
-                    let found = [(FindingKind::NotCompared, (first, copied.end.source - 1))];
-                    warn!(flow = id, topic = seen.place.0, partition = seen.place.1, %error, "the audit cannot compare a partition");
+                    let found = [self.not_compared(seen, first..copied.end.source, &error)];
                     // A topic with too many keys has lost nothing, and neither has one that Strait may not read.
                     let found = if matches!(error, VerifyError::Log(LogError::Batch { .. })) {
                         &found[..]

@@ -27,6 +27,7 @@ use super::comparisons::{Comparisons, can_compare};
 use super::shared::{Seen, Shared, audited, place_of};
 use super::{bounds, deletions, earlier_groups};
 use crate::control::Document;
+use crate::failover::records::NO_PRODUCER_ID;
 use crate::periodic::Periodic;
 
 /// A series by shard.
@@ -123,7 +124,9 @@ impl Auditor {
             }
             let began_at = Instant::now();
             let is_away = context.is_away(&self.flow.source) || context.is_away(&self.flow.target);
-            let runs_here = !self.flow.paused && context.status.has_partitions(id);
+            // The worker that syncs the groups may have no partition.
+            let has_work = context.status.has_partitions(id) || !earlier_groups::unplaced(&shared).is_empty();
+            let runs_here = !self.flow.paused && has_work;
             if !runs_here || is_away {
                 self.rest(runs_here);
                 compared = Ok(());
@@ -174,8 +177,10 @@ impl Auditor {
         self.clusters = Some(clusters.clone());
         self.rounds += 1;
         let (moves, partitions) = (self.moves(), audited(&self.flow, shown));
+        let listed = BTreeSet::from_iter(shown.iter().map(|one| (&one.topic, one.partition)));
+        shared.state().partitions.retain(|(topic, partition), _| listed.contains(&(topic, *partition)));
         if partitions.is_empty() {
-            return Ok(());
+            return self.place_groups(&clusters.1, &moves);
         }
         let looks = bounds::look(&clusters, &partitions, (moves.era, moves.moved_at_ms)).await?;
         let has_new = looks.iter().any(|(one, _)| !shared.state().partitions.contains_key(&place_of(one)));
@@ -206,8 +211,6 @@ impl Auditor {
             }
             all.push(seen);
         }
-        let listed = BTreeSet::from_iter(shown.iter().map(|one| (&one.topic, one.partition)));
-        shared.state().partitions.retain(|(topic, partition), _| listed.contains(&(topic, *partition)));
         deletions::ask_for_oldest(&clusters.1, &mut all).await?;
         for seen in &all {
             if let Some(audit) = shared.state().partitions.get_mut(&seen.place) {
@@ -345,8 +348,16 @@ impl Auditor {
                 }
             };
             let sides = self.sides.as_ref().filter(|_| !self.is_copied_back(&routes, seen));
+            let may_be_late = sides.is_some_and(|(_, sides)| sides.is_of_flow(NO_PRODUCER_ID))
+                && seen.look.compaction.is_some();
+            let anonymous_until =
+                writers.get(&NO_PRODUCER_ID).filter(|_| may_be_late).map(|(_, last)| last + 1);
             let found = sides.map(|(_, sides)| bounds::strays(sides, writers)).unwrap_or_default();
-            shared.conclude(seen, &found, |audit| audit.on_searched(ranges)).await?;
+            let progress = |audit: &mut PartitionAudit| {
+                audit.on_searched(ranges);
+                audit.anonymous_until = audit.anonymous_until.max(anonymous_until);
+            };
+            shared.conclude(seen, &found, progress).await?;
         }
         result
     }
@@ -364,8 +375,7 @@ impl Auditor {
             .iter()
             .filter(|seen| has_lasting_records(&seen.place.0) && seen.audit.has_new_deletions(&seen.look));
         let deleted = self.in_turn(Vec::from_iter(deleted));
-        let is_due = !shared.state().is_comparing
-            && all.iter().any(|seen| seen.audit.due.is_some() || seen.audit.late_read().is_some());
+        let is_due = !shared.state().is_comparing && all.iter().any(|seen| seen.audit.is_due());
         let may_walk =
             self.comparing.is_empty() && now >= self.walk_due && all.iter().any(|seen| self.is_walked(seen));
         let may_wait = !is_asked && !is_due && now < self.sides_due;
@@ -411,8 +421,7 @@ impl Auditor {
                 seen.audit.due = None;
                 shared.conclude(&seen, &[], |audit| audit.due = None).await?;
             }
-            let has_due = seen.audit.due.is_some() || seen.audit.late_read().is_some();
-            if is_due && has_due || !is_due && may_walk && self.is_walked(&seen) {
+            if is_due && seen.audit.is_due() || !is_due && may_walk && self.is_walked(&seen) {
                 chosen.extend(copied.remove(&seen.place).map(|copied| (seen, copied)));
             }
         }
