@@ -100,11 +100,15 @@ pub(super) fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
     routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
 }
 
-/// Whether the target lacks the next record from this offset on, so that a group has no place there. `records.rs` judges why it does.
+/// Whether the target lacks the next record from this offset on, because it has deleted that record or the record's topic was deleted.
 fn lacks_next_record(facts: &Facts, route: &Route<'_>, offset: i64) -> bool {
     let entries = facts.logs.get(&route.from).into_iter().flat_map(|log| &log.entries);
     let next = entries.filter(|entry| entry.offset >= offset).find_map(|entry| entry.record);
-    next.is_some_and(|id| facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id)))
+    next.is_some_and(|id| {
+        let record = &facts.records[id];
+        let is_deleted = record.is_deleted || record.deleted_at.contains(&route.to.site);
+        is_deleted && facts.logs.get(&route.to).is_none_or(|log| log.records().all(|one| one != id))
+    })
 }
 
 /// Whether flows that keep the names of topics go round three or more clusters.
