@@ -61,7 +61,8 @@ impl<'a> Reports<'a> {
             log.is_of(self.facts.records[**id].topic) && self.facts.records[**id].key == key
         });
         of_key.flat_map(|(_, reports)| reports).any(|named| {
-            self.facts.has_unfenced_request(named.flow)
+            matches!(named.reason.as_deref(), Some(ALTERED_AT_TARGET | KEPT_AT_TARGET))
+                && self.facts.has_unfenced_request(named.flow)
                 && self.facts.setup.sites_behind(named.flow).contains(&log.site)
         })
     }
