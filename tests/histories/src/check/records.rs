@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::reports::Reports;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
-use crate::history::{Flow, Naming, Topic};
+use crate::history::{Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes can explain.
 const MOST_COPIES: usize = 12;
@@ -122,13 +122,21 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -
             && (facts.has(Circumstance::Damage) || facts.has_restarted_broker);
         let is_wanted = !record.not_expected_at.contains(&route.to.site)
             && !has_come_back
-            && !is_filtered(facts, route, record);
+            && !is_filtered(facts, route, record)
+            && !follows_deletion(facts, route.to.site, record);
         record.fate == Fate::Acknowledged
             && is_wanted
             && !record.is_optional()
             && !reports.explain_absence(route, *id)
     });
     absent
+}
+
+/// Whether another flow must delete the record at this cluster, because its source has.
+fn follows_deletion(facts: &Facts, site: Site, record: &Written) -> bool {
+    let follows =
+        |flow: &Flow| flow.follows_deletions && flow.pair.target == site && flow.naming == Naming::Identity;
+    facts.setup.flows.iter().any(|flow| follows(flow) && record.deleted_at.contains(&flow.pair.source))
 }
 
 /// Whether a filter keeps the record from the route's end. That may be the filter of another flow, if that flow has brought the record's
@@ -239,6 +247,19 @@ fn is_repeat_requested(facts: &Facts, log: &LogId, record: &Written) -> bool {
     record.may_repeat || *log != record.log && behind.any(|sites| sites.contains(&log.site))
 }
 
+/// The records that a cluster on the way to this log has deleted, and then got again. A faithful copy has them twice.
+fn refilled_upstream(facts: &Facts, id: &LogId) -> BTreeSet<RecordId> {
+    if !facts.has(Circumstance::Graph) || !facts.has(Circumstance::Expiry) {
+        return BTreeSet::new();
+    }
+    let routes = routes(facts);
+    let sources = routes.iter().filter(|route| route.to == *id).map(|route| &route.from);
+    let refilled = sources.flat_map(|from| {
+        facts.remaining_repeats(from).filter(|record| facts.records[*record].deleted_at.contains(&from.site))
+    });
+    refilled.collect()
+}
+
 pub(super) fn doubled(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> Option<Failure> {
     let mut is_seen = vec![false; facts.records.len()];
     let mut repeats = Vec::from_iter(facts.logs.get(id)?.records());
@@ -247,6 +268,9 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> Optio
             && !is_repeat_requested(facts, id, &facts.records[*record])
             && !reports.explain_repeat(id, *record)
     });
+    repeats.first()?;
+    let refilled = refilled_upstream(facts, id);
+    repeats.retain(|record| !refilled.contains(record));
     let first = facts.describe(*repeats.first()?);
     Some(Failure::new(
         Symptom::DoubledRecord,
@@ -256,6 +280,13 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> Optio
 
 fn reordered(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<Failure> {
     let (mut is_seen, mut newest) = (vec![false; facts.records.len()], BTreeMap::new());
+    // The order is that of the first copies. The log cleaner or retention may have left only a requested repeat.
+    let mut repeats = refilled_upstream(facts, id);
+    if !facts.anonymous_flows.is_empty() {
+        let remaining = facts.remaining_repeats(id);
+        repeats.extend(remaining.filter(|record| is_repeat_requested(facts, id, &facts.records[*record])));
+    }
+    repeats.into_iter().for_each(|record| is_seen[record] = true);
     for record in log
         .records()
         .filter(|record| !std::mem::replace(&mut is_seen[*record], true) && !reports.name(*record))

@@ -118,6 +118,31 @@ fn at_least_once_may_repeat_records_in_every_log_but_the_original() {
 }
 
 #[test]
+fn a_requested_repeat_is_in_order_although_the_cleaner_has_removed_its_first_copy() {
+    for (earlier, expected) in [(ALL, None), (&[2, 2, 2], Some(Symptom::ReorderedRecord))] {
+        let mut facts = copied(Topic::Prices, earlier);
+        facts.anonymous_flows.insert(FLOW);
+        set_log(&mut facts, West, 2, &[2, 1, 2]);
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{earlier:?}");
+    }
+}
+
+#[test]
+fn only_a_report_of_differing_values_explains_the_old_value_of_a_late_request() {
+    for (reason, is_late, is_explained) in [
+        ("altered_at_target", true, true),
+        ("altered_at_target", false, false),
+        ("retention_gap", true, false),
+    ] {
+        let mut facts = copied(Topic::Prices, &[0, 1, 2, 1]);
+        facts.anonymous_flows.insert(FLOW);
+        facts.circumstances.extend(is_late.then_some(Circumstance::LateRequest));
+        list(&mut facts, reason, (2, 2));
+        assert_eq!(symptoms(&facts).contains(&Symptom::OldValueWins), !is_explained, "{reason}, {is_late}");
+    }
+}
+
+#[test]
 fn only_a_damaged_cluster_may_acknowledge_a_record_with_the_offset_of_another() {
     for (damaged, offset, is_excused) in [(East, 2, true), (East, 3, false), (West, 2, false)] {
         let mut facts = healthy(Topic::Orders);
