@@ -238,12 +238,15 @@ impl LossRules<'_> {
             return Vec::new();
         }
         let repeated_before = self.replicator.repeated();
+        // Markers and dropped records lie between the copies that were never counted, so these may reach further than their number.
+        let is_end_known = self.replicator.uncounted_records() == 0 || loss.first_offset < 0;
         self.replicator.move_back_to(truncation, self.now_ms);
         let mut actions = self.repeats_since(repeated_before);
         // The offsets of records that were refused now belong to other records, which must not be left out.
         let replaced = self.ledger.refused().filter(|(first, _)| *first >= first_offset);
         actions.extend(replaced.map(|range| LossAction::Record(Loss::new(reason, range))));
         self.leave_out_refused_below(first_offset);
+        let loss = Loss { last_offset: if is_end_known { loss.last_offset } else { -1 }, ..loss };
         actions.extend([LossAction::Record(loss), LossAction::StorePosition]);
         actions
     }
@@ -272,8 +275,12 @@ impl LossRules<'_> {
         let (last_offset, repeated_before) =
             (self.replicator.position().source_offset - 1, self.replicator.repeated());
         let noticed_end = self.replicator.position().noticed_loss.kept_end().unwrap_or(i64::MAX);
+        // The position will move back, and no longer show which of the remaining copies are of records that the source has lost.
+        let at_source =
+            self.replicator.position().noticed_loss.at_source.and_then(|truncation| self.loss_at(truncation));
         let from = self.replicator.accept_truncated_target(end, self.now_ms);
         let mut actions = self.repeats_since(repeated_before);
+        actions.extend(at_source.map(LossAction::Record));
         match from {
             Some(first_offset) => {
                 self.leave_out_refused_below(i64::MAX);

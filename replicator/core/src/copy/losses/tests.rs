@@ -103,7 +103,11 @@ fn a_failure_during_the_drain_does_not_let_new_records_be_counted_off() {
     partition.replicator.on_target_end(&target_with(130), 0);
     // This source kept its leader epoch.
     fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 0, "old"), batch(120, 0, "new")]);
-    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (120, 129)));
+    assert_eq!(
+        partition.poll(),
+        continues_after(StateName::Diverged, (120, -1)),
+        "ten copies were never counted"
+    );
     assert_eq!(partition.position(), 120);
 }
 
