@@ -81,7 +81,7 @@ pub struct PartitionAudit {
     /// Before this target offset, a compacted partition has records without a producer id and without a place in the map. They may come
     /// from a late request, and have replaced newer values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub anonymous_until: Option<i64>,
+    anonymous_until: Option<i64>,
     /// Where level 2 continues. A target offset of -1 has to be searched for.
     pub due: Option<OffsetPair>,
     /// The source offset that the present pass of level 3 has reached.
@@ -92,6 +92,12 @@ pub struct PartitionAudit {
     /// The target offset of the position in the last round.
     #[serde(skip)]
     last_position: Option<i64>,
+    /// The start of the source's log in the last round.
+    #[serde(skip)]
+    source_start: i64,
+    /// Source offsets that were deleted, and exist again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    returned: Option<Range<i64>>,
     #[serde(skip)]
     skipped_at_ms: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,6 +132,7 @@ impl PartitionAudit {
         // A flow that was not running may have had the active side as its target.
         let has_kept_watch = self.remote_topic_id == look.remote_topic_id
             && (self.era == look.era || self.last_position.is_some());
+        let deleted_until = self.returned.as_ref().map_or(self.source_start, |offsets| offsets.end);
         let deletions = has_kept_watch.then_some(self.deletions);
         let late_reads = self.late_reads_after(look, has_kept_watch);
         if (self.remote_topic_id, self.era) != (look.remote_topic_id, look.era) {
@@ -156,6 +163,8 @@ impl PartitionAudit {
             };
         }
         (self.begin, self.late_reads) = (begin, late_reads);
+        self.source_start = look.source_start;
+        self.returned = Some(look.source_start..deleted_until).filter(|offsets| !offsets.is_empty());
         self.due =
             self.due.filter(|due| begin.target > 0 && due.source.max(look.source_start) < begin.source);
         self.writers_until = self.writers_until.min(look.target_log.end);
@@ -196,7 +205,10 @@ impl PartitionAudit {
 
     /// Whether level 2 can compare something now.
     pub fn is_due(&self) -> bool {
-        self.due.is_some() || self.anonymous_until.is_some() || self.late_read().is_some()
+        self.due.is_some()
+            || self.anonymous_until.is_some()
+            || self.returned.is_some()
+            || self.late_read().is_some()
     }
 
     /// The offsets for whose sake the keys are to be compared now.
@@ -232,8 +244,28 @@ impl PartitionAudit {
             .collect()
     }
 
-    /// These [`Self::unexplained`] offsets have been read.
-    pub fn on_searched(&mut self, ranges: &[Range<i64>]) {
+    /// The source offsets that were deleted, and exist again.
+    pub fn returned(&self) -> Option<Range<i64>> {
+        self.returned.clone()
+    }
+
+    pub fn on_returned_compared(&mut self, compared: &Range<i64>) {
+        self.returned.take_if(|offsets| offsets == compared);
+    }
+
+    /// The target offset up to which the keys are to be compared, because a late request may have replaced newer values.
+    pub fn anonymous_until(&self) -> Option<i64> {
+        self.anonymous_until
+    }
+
+    pub fn on_overwritten_compared(&mut self, until: i64) {
+        self.anonymous_until.take_if(|end| *end == until);
+    }
+
+    /// These [`Self::unexplained`] offsets have been read. Before `anonymous_until`, they may have copies without a producer id.
+    pub fn on_searched(&mut self, look: &Look, ranges: &[Range<i64>], anonymous_until: Option<i64>) {
+        self.anonymous_until =
+            self.anonymous_until.max(anonymous_until.filter(|_| look.compaction.is_some()));
         self.earlier_from.take_if(|_| ranges.iter().any(|range| range.start < self.begin.target));
         self.writers_until = ranges.iter().map(|range| range.end).fold(self.writers_until, i64::max);
     }
@@ -289,7 +321,7 @@ impl PartitionAudit {
     /// As it is after a restart.
     pub fn stored(&self) -> Self {
         let late_reads = self.late_reads.as_ref().map(LateReads::stored);
-        Self { last_position: None, skipped_at_ms: None, late_reads, ..self.clone() }
+        Self { last_position: None, source_start: 0, skipped_at_ms: None, late_reads, ..self.clone() }
     }
 
     /// The source offset up to which records have been compared.
@@ -391,8 +423,42 @@ mod tests {
             }
             let ranges = audit.unexplained(&next);
             assert_eq!(ranges, Vec::from_iter(expected), "{case}");
-            audit.on_searched(&ranges);
+            audit.on_searched(&next, &ranges, None);
             assert_eq!(audit.unexplained(&next), [], "{case}");
+        }
+    }
+
+    #[test]
+    fn anonymous_records_in_a_compacted_partition_make_its_keys_due_until_the_newest_are_compared() {
+        let began = Began { source_offset: 0, cause: Beginning::Afresh, number: 0 };
+        let compaction = Some(Compaction { delete_retention_ms: DAY_MS, began, source_end: None });
+        let (plain, mut audit) = (look((0, 0), 0, 0), PartitionAudit::default());
+        audit.on_searched(&plain, &[], Some(7));
+        assert!(!audit.is_due());
+        for until in [7, 9] {
+            audit.on_searched(&Look { compaction, ..plain.clone() }, &[], Some(until));
+        }
+        for (compared_until, left) in [(7, Some(9)), (9, None)] {
+            audit.on_overwritten_compared(compared_until);
+            assert_eq!((audit.anonymous_until(), audit.is_due()), (left, left.is_some()));
+        }
+    }
+
+    #[test]
+    fn offsets_that_the_source_had_deleted_are_compared_once_when_they_return() {
+        let mut audit = PartitionAudit::new(&look((30, 0), 30, 0));
+        for (next, expected) in [
+            (look((30, 0), 30, 0), None),
+            (look((30, 0), 10, 0), Some(10..30)),
+            (look((30, 0), 10, 0), Some(10..30)),
+            (look((30, 7), 5, 0), Some(5..30)),
+        ] {
+            audit.follow(&next);
+            assert_eq!(audit.returned(), expected);
+        }
+        for (compared, left) in [(10..30, Some(5..30)), (5..30, None)] {
+            audit.on_returned_compared(&compared);
+            assert_eq!(audit.returned(), left);
         }
     }
 

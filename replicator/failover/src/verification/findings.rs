@@ -21,7 +21,7 @@ pub enum FindingKind {
     /// The source has records that the target lacks.
     MissingAtTarget,
     AlteredAtTarget,
-    /// The target has keys that the source has deleted. The offsets are those of the target.
+    /// The target has keys that the source has deleted, or copies of records that it has lost. The offsets are those of the target.
     KeptAtTarget,
     /// Another producer has written to the remote partition. The offsets are those of the target.
     WrittenAtTarget,

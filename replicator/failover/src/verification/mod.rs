@@ -20,6 +20,8 @@ mod late_reads;
 mod presence;
 // Verifications as they are kept and shown.
 mod progress;
+// The flow's records outside its offset map.
+mod repeats;
 // What is compared.
 mod scope;
 // Records of one log in the other.
@@ -30,6 +32,8 @@ mod side;
 mod summary;
 // What was counted.
 mod tally;
+// What the configs of a topic mean.
+mod topic_settings;
 // Records that only one side has at a place.
 mod unmatched;
 
@@ -45,10 +49,12 @@ pub use last_values::{Compacted, KeySlice, LastValues, REPAIR_HEADER};
 pub use late_reads::{Began, Beginning, Compaction, LateRead};
 pub use presence::{Doubt, Presence, UsedRecords};
 pub use progress::{OffsetPair, PartitionProgress, PartitionVerification, Verification, VerificationState};
+pub use repeats::Repeats;
 pub use scope::{Scope, ScopeError};
 pub use search::{Mark, Search, marks};
 pub use summary::VerificationSummary;
 pub use tally::Tally;
+pub use topic_settings::TopicSettings;
 pub use unmatched::Known;
 
 /// The result of comparing the newest records of a flow, as operations and drills report it.

@@ -121,6 +121,11 @@ impl Log {
         Self { is_inverted: true, ..self }
     }
 
+    /// The records of these producers.
+    pub(super) fn only_of(self, producers: BTreeSet<i64>) -> Self {
+        Self { left_out: Arc::new(producers), complete_at: 0..0, is_inverted: true, ..self }
+    }
+
     /// Reads a source as the flow copies it: filtered, and with changed headers.
     pub(super) fn with_record_rules(self, rules: RecordRules, has_producer_times: bool) -> Self {
         Self { rules: Arc::new(rules), has_producer_times, ..self }

@@ -94,7 +94,7 @@ impl Losses {
     }
 
     /// The ledger as the target stores it.
-    fn stored(&self, id: &str) -> Vec<ListedLoss> {
+    pub(super) fn stored(&self, id: &str) -> Vec<ListedLoss> {
         let Some(flow) = self.context.applied_flow(id) else { return Vec::new() };
         let counts = is_protected_by(flow);
         let listed = self.context.control.stored_losses(id).into_iter().map(|loss| {

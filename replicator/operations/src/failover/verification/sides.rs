@@ -7,7 +7,7 @@ use strait_client::{Cluster, Metadata, Topic, TopicConfig};
 use strait_failover::Place;
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::verification::{
-    FindingKind, Known, PartitionProgress, PartitionVerification, Rules, Scope,
+    FindingKind, Known, PartitionProgress, PartitionVerification, Rules, Scope, TopicSettings,
 };
 use strait_replicator_core::copy::{Identity, StateName};
 use strait_replicator_core::rewrite::RecordRules;
@@ -71,24 +71,6 @@ const HALTED: [StateName; 7] = [
     StateName::Truncated,
     StateName::Diverged,
 ];
-
-/// What the configs of a topic and its remote topic say.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct TopicSettings {
-    /// One of them is compacted.
-    pub(super) is_compacted: bool,
-    /// Records are deleted by age or size.
-    pub(super) is_deleted: bool,
-    /// The age at which the target deletes records. `None` if it keeps them, and also if the source only compacts them, because the
-    /// target is then not meant to delete them either.
-    pub(super) retention_ms: Option<i64>,
-    /// The target deletes records by size, or the configs are not known. It may then rightly lack records of any age.
-    pub(super) may_delete_young_records: bool,
-    /// The target stamps its own time.
-    has_own_times: bool,
-    /// One of them does.
-    pub(super) has_append_times: bool,
-}
 
 impl Sides {
     pub(super) async fn connect(context: &FailoverContext, flow: &str) -> Result<Self, VerifyError> {
@@ -176,29 +158,10 @@ impl Sides {
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let (at_source, at_target) =
             tokio::try_join!(configs(&self.source, &topics), configs(&self.target, &remote))?;
+        let rules = self.flow.config_rules().map_err(wrong_pattern)?;
+        let is_copied = |config: &str| self.flow.sync_topic_configs && !rules.is_excluded(config);
         for (topic, remote) in topics.into_iter().zip(remote) {
-            let has = |configs: &Configs, topic: &str, name: &str, value: &str| {
-                configs
-                    .get(topic)
-                    .and_then(|configs| configs.get(name))
-                    .is_some_and(|has| has.contains(value))
-            };
-            let either =
-                |name, value| has(&at_source, &topic, name, value) || has(&at_target, &remote, name, value);
-            let is_deleted_at_both = has(&at_source, &topic, "cleanup.policy", "delete")
-                && has(&at_target, &remote, "cleanup.policy", "delete");
-            let retention_ms =
-                at_target.get(&remote).and_then(|configs| configs.get("retention.ms")?.parse().ok());
-            let settings = TopicSettings {
-                retention_ms: retention_ms.filter(|retention_ms| is_deleted_at_both && *retention_ms >= 0),
-                may_delete_young_records: !at_source.contains_key(&topic)
-                    || !at_target.contains_key(&remote)
-                    || is_deleted_at_both && !has(&at_target, &remote, "retention.bytes", "-"),
-                is_compacted: either("cleanup.policy", "compact"),
-                is_deleted: either("cleanup.policy", "delete"),
-                has_append_times: either("message.timestamp.type", "LogAppendTime"),
-                has_own_times: has(&at_target, &remote, "message.timestamp.type", "LogAppendTime"),
-            };
+            let settings = TopicSettings::of(at_source.get(&topic), at_target.get(&remote), is_copied);
             self.settings.insert(topic, settings);
         }
         let unused =
@@ -288,10 +251,13 @@ impl Sides {
     /// Whether a producer at the target is a flow. The batches of a flow without a producer id cannot be told from those of a producer
     /// without idempotence.
     pub(super) fn is_of_flow(&self, producer_id: i64) -> bool {
-        let producer_id = Identity::published_id(producer_id);
-        self.others.own.contains(&producer_id)
-            || self.others.at_target.contains(&producer_id)
-            || producer_id < 0 && self.own_producers().is_none()
+        self.is_own(producer_id) || self.others.at_target.contains(&Identity::published_id(producer_id))
+    }
+
+    /// Whether it is this flow, or cannot be told from it.
+    pub(super) fn is_own(&self, producer_id: i64) -> bool {
+        self.others.own.contains(&Identity::published_id(producer_id))
+            || producer_id < 0 && !self.flow.has_producer_id()
     }
 
     pub(super) fn remote_topic(&self, topic: &str) -> String {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use strait_client::ListOffsetsAt;
 use strait_failover::Place;
 use strait_failover::verification::{
-    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionAudit, PartitionVerification,
-    Scope, Tally, has_lasting_records,
+    Difference, DifferenceKind, FindingKind, LateRead, OffsetPair, PartitionVerification, Scope, Tally,
+    has_lasting_records,
 };
 use strait_replicator_core::offset_map::Bound;
 use strait_replicator_flow::clock::unix_ms;
@@ -27,7 +27,7 @@ use super::super::sides::Sides;
 use super::super::work::{HIDDEN, Opened, Work};
 use super::super::{VerifyError, compacted, whole_log};
 use super::shared::{Found, Seen, Shared};
-use super::{bounds, tombstones};
+use super::{tombstones, unmapped};
 
 /// The bytes of the source in one turn.
 const TURN_BYTES: u64 = 16 << 20;
@@ -85,7 +85,8 @@ impl Comparisons {
             let Some((seen, copied)) = this.partitions.get(index) else { return Ok(()) };
             let compared = this.compare_earlier(pace, seen, copied).await;
             let compared = compared.and(this.compare_keys(pace, seen, copied).await);
-            if let Err(error) = compared.and(this.compare_overwritten(pace, seen, copied).await) {
+            let compared = compared.and(this.compare_overwritten(pace, seen, copied).await);
+            if let Err(error) = compared.and(this.compare_returned(pace, seen, copied).await) {
                 *failure.lock().unwrap_or_else(PoisonError::into_inner) = Err(error);
             }
             Ok(())
@@ -127,16 +128,11 @@ impl Comparisons {
             from.target = 0;
         }
         while from.source < end.source {
-            let Compared { mut found, next, not_found, .. } =
-                match self.confirmed(pace, seen, &copied, from).await {
-                    Ok(Some(compared)) => compared,
-                    Ok(None) => return Ok(()),
-                    Err(error) if is_passing(&error) => return Err(error),
-                    Err(error) => {
-                        let found = vec![self.not_compared(seen, from.source..end.source, &error)];
-                        Compared { found, next: end, ..Compared::default() }
-                    }
-                };
+            let Some(Compared { mut found, next, not_found, .. }) =
+                self.judged(pace, seen, &copied, from..end).await?
+            else {
+                return Ok(());
+            };
             let is_in_ledger = |(first, last): &(i64, i64)| {
                 copied.losses.iter().any(|lost| (0..=*last).contains(&lost.0) && *first <= lost.1)
             };
@@ -152,6 +148,31 @@ impl Comparisons {
             from = next;
         }
         Ok(())
+    }
+
+    /// A broker that crashes can move the start of its log back. If the flow has passed over the deleted offsets, the target lacks whatever
+    /// they hold now, and nobody has accepted that.
+    async fn compare_returned(
+        &self,
+        pace: &Pace,
+        seen: &Seen,
+        copied: &CopiedPartition,
+    ) -> Result<(), VerifyError> {
+        let Some(returned) = seen.audit.returned() else { return Ok(()) };
+        let (sides, topic) = (&self.sides, &seen.place.0);
+        let range = (returned.start.max(seen.look.source_start), returned.end.min(copied.end.source) - 1);
+        let must_have_all = sides.starts_at_earliest(topic)
+            && can_compare(sides, seen)
+            && !sides.settings(topic).is_compacted;
+        let mut found = None;
+        if must_have_all && seen.look.era == 0 && range.0 <= range.1 {
+            let copied = CopiedPartition { accepted_losses: Vec::new(), ..copied.clone() };
+            found = self.look_anywhere(pace, seen, &copied, range).await?.map(|kind| (kind, range));
+        }
+        Ok(self
+            .shared
+            .conclude(seen, found.as_slice(), |audit| audit.on_returned_compared(&returned))
+            .await?)
     }
 
     /// Judges source offsets for which the target has no place. Their copies may lie between other records.
@@ -179,18 +200,32 @@ impl Comparisons {
         seen: &Seen,
         copied: &CopiedPartition,
     ) -> Result<(), VerifyError> {
-        let Some(until) = seen.audit.anonymous_until else { return Ok(()) };
+        let Some(until) = seen.audit.anonymous_until() else { return Ok(()) };
         let mut copied = copied.clone();
         copied.end.target = copied.end.target.max(until);
         let from = OffsetPair { source: copied.begin.source, target: -1 };
-        let found = match self.confirmed(pace, seen, &copied, from).await {
-            Ok(Some(compared)) => compared.found,
-            Ok(None) => return Ok(()),
-            Err(error) if is_passing(&error) => return Err(error),
-            Err(error) => vec![self.not_compared(seen, from.source..copied.end.source, &error)],
+        let end = OffsetPair { source: copied.end.source, target: copied.end.target };
+        let Some(Compared { found, .. }) = self.judged(pace, seen, &copied, from..end).await? else {
+            return Ok(());
         };
-        let progress = |audit: &mut PartitionAudit| _ = audit.anonymous_until.take_if(|end| *end == until);
-        Ok(self.shared.conclude(seen, &found, progress).await?)
+        Ok(self.shared.conclude(seen, &found, |audit| audit.on_overwritten_compared(until)).await?)
+    }
+
+    /// One turn from the start of a range on. If an error will not pass, the rest of the range is a finding.
+    async fn judged(
+        &self,
+        pace: &Pace,
+        seen: &Seen,
+        copied: &CopiedPartition,
+        Range { start, end }: Range<OffsetPair>,
+    ) -> Result<Option<Compared>, VerifyError> {
+        match self.confirmed(pace, seen, copied, start).await {
+            Err(error) if !is_passing(&error) => {
+                let found = vec![self.not_compared(seen, start.source..end.source, &error)];
+                Ok(Some(Compared { found, next: end, ..Compared::default() }))
+            }
+            compared => compared,
+        }
     }
 
     fn not_compared(&self, seen: &Seen, offsets: Range<i64>, error: &VerifyError) -> Found {
@@ -396,16 +431,26 @@ impl Comparisons {
         Ok(Some(second))
     }
 
-    /// The extra records that no flow has written. A flow's copies are extra if the source has lost their records, which the ledger reports.
-    async fn strays_in(&self, seen: &Seen, tally: &Tally) -> Result<Vec<Found>, LogError> {
+    /// What is wrong with the records that only the target has.
+    async fn judge_extra(
+        &self,
+        work: &Work<'_>,
+        (seen, copied): (&Seen, &CopiedPartition),
+        tally: &Tally,
+    ) -> Result<Option<Vec<Found>>, VerifyError> {
         let (remote, mut found) = ((seen.remote_topic.clone(), seen.place.1), Vec::new());
         let named = tally.differences.named.iter().chain(&tally.of_others.named);
         for extra in named.filter(|one| one.kind == DifferenceKind::Extra) {
             let offsets = extra.target_offset..extra.target_offset.saturating_add_unsigned(extra.records);
-            let writers = bounds::writers(&self.sides.target, &remote, &[offsets]).await?;
-            found.extend(bounds::strays(&self.sides, writers));
+            let ranges = std::slice::from_ref(&offsets);
+            let writers =
+                unmapped::writers(&self.sides.target, &remote, ranges, |id| self.sides.is_own(id)).await?;
+            let judged =
+                unmapped::judge((&self.shared, work), (seen, Some(copied)), ranges, &writers).await?;
+            let Some(judged) = judged else { return Ok(None) };
+            found.extend(judged);
         }
-        Ok(found)
+        Ok(Some(found))
     }
 
     /// `None` if the partition cannot be compared at the moment.
@@ -477,7 +522,10 @@ impl Comparisons {
             *last = (next.source - 1).max(*last);
         }
         if !is_compacted && self.without_writers.contains(&seen.place) {
-            found.extend(self.strays_in(seen, &entry.tally).await?);
+            let Some(extra) = self.judge_extra(&work, (seen, copied), &entry.tally).await? else {
+                return Ok(None);
+            };
+            found.extend(extra);
         }
         let (kept_keys, is_complete) =
             (entry.tally.kept_keys.iter().copied().collect(), entry.not_compared.is_empty());

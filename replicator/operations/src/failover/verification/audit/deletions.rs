@@ -57,6 +57,9 @@ pub(super) async fn examine(
     // The flow may have copied further since this round began, so what lies beyond the stored position waits for the next one.
     let until = look.target_log.start.min(copied.end.target);
     let nothing = Ok(Some((None, until)));
+    if !settings.are_known {
+        return Ok(None);
+    }
     if settings.may_delete_young_records || !settings.is_deleted {
         return nothing;
     }

@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout};
 use tracing::error;
 
 use super::super::VerifyError;
-use super::bounds;
+use super::{bounds, unmapped};
 use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::producers::published_at;
@@ -328,7 +328,8 @@ impl Watch {
         let mut writers = Vec::new();
         for some in in_question.chunks(AT_ONCE) {
             let reads = Vec::from_iter(
-                some.iter().map(|(place, ranges, _)| bounds::writers(&self.cluster, place, ranges)),
+                some.iter()
+                    .map(|(place, ranges, _)| unmapped::writers(&self.cluster, place, ranges, |_| false)),
             );
             for ((place, _, until), read) in some.iter().zip(join_all(reads).await) {
                 self.cursor = place.clone();

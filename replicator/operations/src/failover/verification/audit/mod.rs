@@ -17,6 +17,8 @@ mod rounds;
 mod shared;
 // Keys that only the copy has.
 mod tombstones;
+// Records outside the offset map.
+mod unmapped;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -25,7 +25,7 @@ use super::super::sides::Sides;
 use super::super::work::Work;
 use super::comparisons::{Comparisons, can_compare};
 use super::shared::{Seen, Shared, audited, place_of};
-use super::{bounds, deletions, earlier_groups};
+use super::{bounds, deletions, earlier_groups, unmapped};
 use crate::control::Document;
 use crate::failover::records::NO_PRODUCER_ID;
 use crate::periodic::Periodic;
@@ -125,8 +125,8 @@ impl Auditor {
             let began_at = Instant::now();
             let is_away = context.is_away(&self.flow.source) || context.is_away(&self.flow.target);
             // The worker that syncs the groups may have no partition.
-            let has_work = context.status.has_partitions(id) || !earlier_groups::unplaced(&shared).is_empty();
-            let runs_here = !self.flow.paused && has_work;
+            let runs_here = !self.flow.paused
+                && (context.status.has_partitions(id) || !earlier_groups::unplaced(&shared).is_empty());
             if !runs_here || is_away {
                 self.rest(runs_here);
                 compared = Ok(());
@@ -316,48 +316,54 @@ impl Auditor {
         moves: &Moves,
         mut gaps: Vec<(Seen, Vec<Range<i64>>)>,
     ) -> Result<(), VerifyError> {
-        if gaps.is_empty() {
-            return Ok(());
-        }
         let shared = self.shared.clone();
         let (context, applied) = (&shared.context, shared.context.control.applied_flows());
         let routes = Routes::new(applied.flows.iter().filter(|flow| self.will_run(flow)));
         gaps.retain(|(seen, _)| !self.is_copied_back(&routes, seen));
+        if gaps.is_empty() {
+            return Ok(());
+        }
         let (gaps, mut result, mut read) = (self.in_turn(gaps), Ok(()), Vec::new());
+        let mut sides = match &self.sides {
+            Some((_, sides)) => sides.clone(),
+            None => self.read_sides(clusters, moves.era).await?.0,
+        };
         for some in gaps.chunks(AT_ONCE) {
-            let reads = Vec::from_iter(some.iter().map(|(seen, ranges)| async move {
-                bounds::writers(&clusters.1, &(seen.remote_topic.clone(), seen.place.1), ranges).await
+            let reads = Vec::from_iter(some.iter().map(async |(seen, ranges)| {
+                let remote = (seen.remote_topic.clone(), seen.place.1);
+                unmapped::writers(&clusters.1, &remote, ranges, |id| sides.is_own(id)).await
             }));
             read.extend(join_all(reads).await);
         }
         // A flow publishes a producer id before it uses it, and a move stores its record before applications write.
-        let is_known = |id: &i64| self.sides.as_ref().is_some_and(|(_, sides)| sides.is_of_flow(*id));
-        if !read.iter().flatten().flat_map(BTreeMap::keys).all(is_known) {
-            self.read_sides(clusters, moves.era).await?;
+        let (mut copied, is_other_flow) =
+            (BTreeMap::new(), |id: &i64| sides.is_of_flow(*id) && !sides.is_own(*id));
+        if !read.iter().flatten().flat_map(BTreeMap::keys).all(is_other_flow) {
+            (sides, copied) = self.read_sides(clusters, moves.era).await?;
             context.control.read_documents(&shared.id).await?;
             if self.moves() != *moves {
                 return Ok(());
             }
         }
+        let (scope, pace) = (Scope::default(), Pace::new(context.status.clone(), String::new(), 0));
+        let work = Work { sides: &sides, scope: &scope, pace: &pace, is_tail_only: true, show: &|_| {} };
         for ((seen, ranges), writers) in gaps.iter().zip(read) {
-            let writers = match writers {
-                Ok(writers) => writers,
-                Err(error) => {
-                    result = Err(error.into());
-                    continue;
+            let judged = async {
+                let writers = if self.is_copied_back(&routes, seen) { Default::default() } else { writers? };
+                let partition = (seen, copied.get(&seen.place));
+                let found = unmapped::judge((&shared, &work), partition, ranges, &writers).await?;
+                let anonymous = writers.get(&NO_PRODUCER_ID).filter(|_| sides.is_own(NO_PRODUCER_ID));
+                Ok(found.map(|found| (found, anonymous.map(|(_, last)| last + 1))))
+            };
+            match judged.await {
+                Ok(Some((found, anonymous_until))) => {
+                    let progress =
+                        |audit: &mut PartitionAudit| audit.on_searched(&seen.look, ranges, anonymous_until);
+                    shared.conclude(seen, &found, progress).await?;
                 }
-            };
-            let sides = self.sides.as_ref().filter(|_| !self.is_copied_back(&routes, seen));
-            let may_be_late = sides.is_some_and(|(_, sides)| sides.is_of_flow(NO_PRODUCER_ID))
-                && seen.look.compaction.is_some();
-            let anonymous_until =
-                writers.get(&NO_PRODUCER_ID).filter(|_| may_be_late).map(|(_, last)| last + 1);
-            let found = sides.map(|(_, sides)| bounds::strays(sides, writers)).unwrap_or_default();
-            let progress = |audit: &mut PartitionAudit| {
-                audit.on_searched(ranges);
-                audit.anonymous_until = audit.anonymous_until.max(anonymous_until);
-            };
-            shared.conclude(seen, &found, progress).await?;
+                Ok(None) => {}
+                Err(error) => result = Err(error),
+            }
         }
         result
     }

@@ -9,7 +9,7 @@ use strait_health::facts::AuditBacklog;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::status::PartitionStatus;
+use strait_replicator_flow::status::{LedgerEntry, PartitionStatus};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tracing::error;
@@ -86,6 +86,14 @@ impl Shared {
     pub(super) fn is_audited(&self, place: &Place) -> bool {
         let mut shown = self.context.status.flow(&self.id).into_iter().flat_map(|flow| flow.partitions);
         shown.any(|one| place_of(&one) == *place && AUDITED.contains(&one.state))
+    }
+
+    /// The entries of a partition, with those that this daemon has only just made.
+    pub(super) fn ledger(&self, (topic, partition): &Place) -> Vec<LedgerEntry> {
+        let shown = self.context.status.summary(&self.id).map(|status| status.ledger().to_vec());
+        let stored = self.losses.stored(&self.id).into_iter().map(|one| one.entry);
+        let all = shown.into_iter().flatten().chain(stored);
+        all.filter(|entry| (&entry.topic, entry.partition) == (topic, *partition)).collect()
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
