@@ -41,6 +41,10 @@ pub(super) struct Arguments {
     /// Compression codec of the produced batches.
     #[arg(long, value_enum, default_value_t = Codec::None)]
     codec: Codec,
+    /// How far in the past the timestamp of the newest generated record lies. Above 12 hours, Strait sends only one batch at a time
+    /// for each partition.
+    #[arg(long, default_value = "0s")]
+    age: humantime::Duration,
     /// A flow setting for Strait to use in the benchmark, written as in the TOML file, such as 'compression="zstd"'.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
@@ -90,7 +94,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             batch_records: None,
             keys: false,
             seed: 1,
-            newest_timestamp: milliseconds_before_now(Duration::ZERO),
+            newest_timestamp: milliseconds_before_now(arguments.age.into()),
         },
         partitions: arguments.partitions.clone(),
         far: arguments.far.iter().map(side).collect(),

@@ -37,8 +37,8 @@ pub(super) struct Arguments {
     /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How far in the past the timestamp of the newest generated record lies. This affects the result, because Strait copies
-    /// records that are older than 12 hours in transactions.
+    /// How far in the past the timestamp of the newest generated record lies. This affects the result, because Strait sends
+    /// only one batch at a time for a partition whose records are older than 12 hours.
     #[arg(long, default_value = "0s")]
     age: humantime::Duration,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
