@@ -97,9 +97,10 @@ impl Succession {
         self.continued.contains_key(remote)
     }
 
-    /// The flow that copies to the partition now.
+    /// The flow that copies to the partition now. It has taken the whole topic, so it also gets the partitions that were added since.
     pub(super) fn successor(&self, remote: &(String, i32)) -> Option<&str> {
-        self.continued.get(remote)?.as_deref()
+        let ((topic, _), successor) = self.continued.range(..=remote).next_back()?;
+        successor.as_deref().filter(|_| *topic == remote.0)
     }
 
     /// The key of the note that has to be removed when this flow takes the partition back.
