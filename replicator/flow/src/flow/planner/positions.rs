@@ -104,7 +104,14 @@ impl Planner {
             }
             Err(stopped_at) => stopped_at,
         };
-        self.record_recreated(name, stopped_at).await?;
+        if self.record_loss(name, Loss::new(StateName::Recreated, (stopped_at, -1))).await? {
+            error!(
+                code = "topic_recreated",
+                flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, first_offset = stopped_at,
+                "possible data loss: the source topic was recreated; any records of the old topic at or after first_offset were never \
+                 copied to the target"
+            );
+        }
         Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at), is_remote_empty: false }))
     }
 
@@ -113,17 +120,34 @@ impl Planner {
         Beginning::first(Position::beginning_at(topic_id, offset), self.context.flow.copy_delivery(), None)
     }
 
-    async fn record_recreated(&self, name: &TopicPartition, first_offset: i64) -> Result<(), PlanError> {
-        let flow = self.context.flow.id();
-        let (reason, range) = (StateName::Recreated, (first_offset, -1));
-        let entry = Loss::new(reason, range).record(&flow, &self.context.source_cluster_id, name, unix_ms());
+    /// Returns whether the entry is new.
+    async fn record_loss(&self, name: &TopicPartition, loss: Loss) -> Result<bool, PlanError> {
+        let entry = loss.record(&self.context.flow.id(), &self.context.source_cluster_id, name, unix_ms());
         self.context.state.write(vec![entry]).await?;
-        if self.context.losses.record(name, reason, range) {
+        Ok(self.context.losses.record(name, loss.reason, (loss.first_offset, loss.last_offset)))
+    }
+
+    /// A copy under a new name begins at the source's oldest record. Neither copy has what the source has deleted since the earlier one stopped.
+    async fn record_gap_between_copies(
+        &self,
+        name: &TopicPartition,
+        begin: &Position,
+    ) -> Result<(), PlanError> {
+        let earlier = self.context.stored.get(name).filter(|stored| {
+            stored.is_of_other_topic(&self.remote(name).0) && stored.source_topic_id == begin.source_topic_id
+        });
+        let Some(first_offset) = earlier.map(|earlier| earlier.source_offset) else { return Ok(()) };
+        let (flow, last_offset) = (&self.context.flow, begin.source_offset - 1);
+        let loss = Loss::new(StateName::RetentionGap, (first_offset, last_offset));
+        if first_offset <= last_offset
+            && flow.start_of(&name.topic) == Start::Earliest
+            && self.record_loss(name, loss).await?
+        {
             error!(
-                code = "topic_recreated",
-                %flow, topic = %name.topic, partition = name.partition, first_offset,
-                "possible data loss: the source topic was recreated; any records of the old topic at or after first_offset were never \
-                 copied to the target"
+                code = "data_loss",
+                flow = %flow.id(), topic = %name.topic, partition = name.partition, reason = %loss.reason, first_offset, last_offset,
+                "data loss: the source deleted the records from first_offset to last_offset before the remote topic got its new name, and \
+                 neither copy has them; see `strait status losses`"
             );
         }
         Ok(())
@@ -143,7 +167,11 @@ impl Planner {
                 Some(Resumed { source_offset, target_offset, .. }) => {
                     Position::resuming_at(found.topic_id, source_offset, target_offset)
                 }
-                None => Position::beginning_at(found.topic_id, offset),
+                None => {
+                    let position = Position::beginning_at(found.topic_id, offset);
+                    self.record_gap_between_copies(&name, &position).await?;
+                    position
+                }
             };
             let position = Position { remote_topic: Some(self.remote(&name).0.into()), ..position };
             let beginning = Beginning::first(position, self.context.flow.copy_delivery(), found.recreated_at);
