@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Flow, OnLoss, Start};
 use strait_replicator_flow::status::{FlowStatus, TopicState};
 use tokio::time::sleep;
@@ -347,8 +348,9 @@ impl Control {
             &flow.target,
             written.map_err(|source| ControlError::Target { alias: flow.target.clone(), source })?,
         );
-        let is_reset =
-            || self.flow(&id).is_none_or(|flow| flow.requests.keys().all(|name| name.topic != topic.name));
+        // Nobody carries out a request for a partition that only an earlier topic of this name had.
+        let is_asked = |name: &TopicPartition| name.topic == topic.name && numbers.contains(&name.partition);
+        let is_reset = || self.flow(&id).is_none_or(|flow| !flow.requests.keys().any(is_asked));
         in_time(step_wait().until(is_reset).await, "the partitions were not reset")
     }
 }
