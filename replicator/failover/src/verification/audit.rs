@@ -34,6 +34,8 @@ pub struct Look {
     pub map: MapOutline,
     pub position: OffsetPair,
     pub source_start: i64,
+    /// If the partition's latest loss is a retention gap, the flow has seen the source's log start here. Otherwise 0.
+    pub gap_end: i64,
     pub target_log: Range<i64>,
 }
 
@@ -92,9 +94,11 @@ pub struct PartitionAudit {
     /// The target offset of the position in the last round.
     #[serde(skip)]
     last_position: Option<i64>,
-    /// The start of the source's log in the last round.
+    /// These two are those of the last round.
     #[serde(skip)]
     source_start: i64,
+    #[serde(skip)]
+    gap_end: i64,
     /// Source offsets that were deleted, and exist again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     returned: Option<Range<i64>>,
@@ -133,6 +137,7 @@ impl PartitionAudit {
         let has_kept_watch = self.remote_topic_id == look.remote_topic_id
             && (self.era == look.era || self.last_position.is_some());
         let deleted_until = self.returned.as_ref().map_or(self.source_start, |offsets| offsets.end);
+        let deleted_until = deleted_until.max(if look.gap_end == self.gap_end { 0 } else { look.gap_end });
         let deletions = has_kept_watch.then_some(self.deletions);
         let late_reads = self.late_reads_after(look, has_kept_watch);
         if (self.remote_topic_id, self.era) != (look.remote_topic_id, look.era) {
@@ -150,7 +155,9 @@ impl PartitionAudit {
                     .earlier_from
                     .or(Some(self.writers_until))
                     .filter(|from| *from < begin.target),
-                due: Some(OffsetPair { source: from, target: -1 }),
+                // A target that begins anew has lost what it had.
+                due: (begin.target > 0 || self.last_position > Some(0))
+                    .then_some(OffsetPair { source: from, target: -1 }),
                 ..Self::new(look)
             };
         }
@@ -163,10 +170,9 @@ impl PartitionAudit {
             };
         }
         (self.begin, self.late_reads) = (begin, late_reads);
-        self.source_start = look.source_start;
+        (self.source_start, self.gap_end) = (look.source_start, look.gap_end);
         self.returned = Some(look.source_start..deleted_until).filter(|offsets| !offsets.is_empty());
-        self.due =
-            self.due.filter(|due| begin.target > 0 && due.source.max(look.source_start) < begin.source);
+        self.due = self.due.filter(|due| due.source.max(look.source_start) < begin.source);
         self.writers_until = self.writers_until.min(look.target_log.end);
         has_restarted.then_some(begin.source)
     }
@@ -321,7 +327,14 @@ impl PartitionAudit {
     /// As it is after a restart.
     pub fn stored(&self) -> Self {
         let late_reads = self.late_reads.as_ref().map(LateReads::stored);
-        Self { last_position: None, source_start: 0, skipped_at_ms: None, late_reads, ..self.clone() }
+        Self {
+            last_position: None,
+            source_start: 0,
+            gap_end: 0,
+            skipped_at_ms: None,
+            late_reads,
+            ..self.clone()
+        }
     }
 
     /// The source offset up to which records have been compared.
@@ -386,6 +399,20 @@ mod tests {
             let mut audit = PartitionAudit::new(&look(before, 100, 0));
             audit.follow(&look((40_000, 39_900), 100, 0));
             assert_eq!(audit.due.map(|due| due.source), Some(100), "{case}");
+        }
+    }
+
+    #[test]
+    fn the_offsets_before_a_map_that_begins_anew_are_compared_if_the_target_had_copies() {
+        for (copies, due) in [(0, None), (9, Some(100))] {
+            let first = Look {
+                position: OffsetPair { source: 100 + copies, target: copies },
+                ..look((100, 0), 100, 0)
+            };
+            let mut audit = PartitionAudit::new(&first);
+            audit.unexplained(&first);
+            audit.follow(&look((500, 0), 100, 0));
+            assert_eq!(audit.due.map(|due| due.source), due, "{copies}");
         }
     }
 
@@ -459,6 +486,11 @@ mod tests {
         for (compared, left) in [(10..30, Some(5..30)), (5..30, None)] {
             audit.on_returned_compared(&compared);
             assert_eq!(audit.returned(), left);
+        }
+        for expected in [Some(5..40), None] {
+            audit.follow(&Look { gap_end: 40, ..look((30, 7), 5, 0) });
+            assert_eq!(audit.returned(), expected, "only the flow has seen this start");
+            audit.on_returned_compared(&(5..40));
         }
     }
 

@@ -16,6 +16,7 @@ pub(super) async fn look<'a>(
     (source, target): &(Cluster, Cluster),
     partitions: &[&'a PartitionStatus],
     (era, moved_at_ms): (i64, i64),
+    gap_ends: Offsets,
 ) -> Result<Vec<(&'a PartitionStatus, Look)>, ClientError> {
     let remote_of = |one: &PartitionStatus| (one.remote_topic.clone(), one.partition);
     let own = Vec::from_iter(partitions.iter().map(|one| place_of(one)));
@@ -45,6 +46,7 @@ pub(super) async fn look<'a>(
             map: one.map.clone()?,
             position: OffsetPair { source: one.position?, target: one.target_offset? },
             source_start: *source_starts.get(&place_of(one))?,
+            gap_end: gap_ends.get(&place_of(one)).copied().unwrap_or(0),
             target_log: *target_starts.get(&remote)?..*target_ends.get(&remote)?,
         };
         Some((one, look))

@@ -133,10 +133,13 @@ impl Comparisons {
             else {
                 return Ok(());
             };
-            let is_in_ledger = |(first, last): &(i64, i64)| {
-                copied.losses.iter().any(|lost| (0..=*last).contains(&lost.0) && *first <= lost.1)
+            let before_ledger = |(first, last): (i64, i64)| {
+                let listed =
+                    copied.losses.iter().filter(|lost| (0..=last).contains(&lost.0) && first <= lost.1);
+                let last = listed.map(|lost| lost.0 - 1).fold(last, i64::min);
+                (first <= last).then_some((first, last))
             };
-            if let Some(range) = not_found.filter(|range| must_have_all && !is_in_ledger(range)) {
+            if let Some(range) = not_found.filter(|_| must_have_all).and_then(before_ledger) {
                 found.extend(self.look_anywhere(pace, seen, &copied, range).await?.map(|kind| (kind, range)));
             }
             self.shared

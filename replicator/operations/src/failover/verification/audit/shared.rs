@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use strait_failover::Place;
 use strait_failover::verification::{FindingKind, Look, OffsetPair, PartitionAudit};
+use strait_failover::{Offsets, Place};
 use strait_health::facts::AuditBacklog;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
@@ -88,12 +88,22 @@ impl Shared {
         shown.any(|one| place_of(&one) == *place && AUDITED.contains(&one.state))
     }
 
-    /// The entries of a partition, with those that this daemon has only just made.
-    pub(super) fn ledger(&self, (topic, partition): &Place) -> Vec<LedgerEntry> {
+    /// The entries of the flow, with those that this daemon has only just made.
+    pub(super) fn ledger(&self) -> Vec<LedgerEntry> {
         let shown = self.context.status.summary(&self.id).map(|status| status.ledger().to_vec());
         let stored = self.losses.stored(&self.id).into_iter().map(|one| one.entry);
-        let all = shown.into_iter().flatten().chain(stored);
-        all.filter(|entry| (&entry.topic, entry.partition) == (topic, *partition)).collect()
+        shown.into_iter().flatten().chain(stored).collect()
+    }
+
+    /// Where the flow has continued in each partition whose latest loss is a retention gap. Any later one has its own account of those offsets.
+    pub(super) fn gap_ends(&self) -> Offsets {
+        let mut ledger = self.ledger();
+        ledger.sort_by_key(|entry| entry.at_ms);
+        let end = |entry: &LedgerEntry| match entry.reason == StateName::RetentionGap.as_str() {
+            true => entry.last_offset + 1,
+            false => 0,
+        };
+        ledger.iter().map(|entry| ((entry.topic.clone(), entry.partition), end(entry))).collect()
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {

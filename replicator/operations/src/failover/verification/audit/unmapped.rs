@@ -112,8 +112,9 @@ pub(super) async fn judge(
     if known.keeps_offsets || own.is_none() && known.has_other_writers {
         return Ok(Some(found));
     }
-    let lost_at_ms = shared.ledger(&seen.place).into_iter().filter_map(|entry| {
-        SOURCE_LOSSES.iter().any(|reason| entry.reason == reason.as_str()).then_some(entry.at_ms)
+    let lost_at_ms = shared.ledger().into_iter().filter_map(|entry| {
+        let is_lost = SOURCE_LOSSES.iter().any(|reason| entry.reason == reason.as_str());
+        (is_lost && (entry.topic, entry.partition) == seen.place).then_some(entry.at_ms)
     });
     let (lost_at_ms, is_anonymous) = (lost_at_ms.max(), own.is_none());
     let target = logs.target.clone().only_of(own.unwrap_or_else(|| BTreeSet::from([NO_PRODUCER_ID])));
