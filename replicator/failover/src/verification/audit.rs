@@ -77,6 +77,9 @@ pub struct PartitionAudit {
     pub deletions: Deletions,
     /// The target's offsets below this one have been searched for other writers.
     writers_until: i64,
+    /// The target's offsets below this one have records of others by right: a copy that the flow has continued, or those from before a move.
+    #[serde(default)]
+    others_until: i64,
     /// The target's offsets from this one to the start of the map are searched too, unless level 2 finds them to be copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     earlier_from: Option<i64>,
@@ -114,14 +117,17 @@ impl PartitionAudit {
         let begin = begin_of(look);
         let continues_copy = look.era == 0 && begin.target > 0 && begin.source > look.source_start;
         let copies_all = [0, look.source_start].contains(&begin.source);
+        let earlier_from = (look.era == 0 && begin.target > 0 && copies_all).then_some(0);
+        // Applications have rightly written there while it was the active side.
+        let writers_until = if look.era == 0 { begin.target } else { look.target_log.end };
         Self {
             remote_topic_id: look.remote_topic_id,
             era: look.era,
             begin,
             deletions: Deletions::new(look),
-            // Applications have rightly written there while it was the active side.
-            writers_until: if look.era == 0 { begin.target } else { look.target_log.end },
-            earlier_from: (look.era == 0 && begin.target > 0 && copies_all).then_some(0),
+            writers_until,
+            others_until: earlier_from.unwrap_or(writers_until),
+            earlier_from,
             due: continues_copy.then_some(OffsetPair { source: look.source_start, target: -1 }),
             ..Self::default()
         }
@@ -143,18 +149,23 @@ impl PartitionAudit {
         if (self.remote_topic_id, self.era) != (look.remote_topic_id, look.era) {
             *self = Self::new(look);
         } else if has_restarted {
-            let from = match self.has_passed_other_copy(begin) && look.era == 0 {
+            let has_passed_copy = self.has_passed_other_copy(begin) && look.era == 0;
+            let from = match has_passed_copy {
                 true => look.source_start,
                 false => before.source.max(begin.source - BEFORE_INCIDENT),
             };
             let from = self.due.map_or(from, |due| due.source.min(from));
+            // The new map lacks the gaps of the old one, and a target that has lost records has given their offsets to others.
+            let reused_from =
+                (self.writers_until - BEFORE_INCIDENT).max(self.others_until).min(self.writers_until);
             *self = Self {
                 writers_until: self.writers_until.min(begin.target),
-                // The new map lacks the gaps of the old one.
-                earlier_from: self
-                    .earlier_from
-                    .or(Some(self.writers_until))
-                    .filter(|from| *from < begin.target),
+                others_until: if has_passed_copy {
+                    begin.target
+                } else {
+                    self.others_until.min(begin.target)
+                },
+                earlier_from: self.earlier_from.or(Some(reused_from)).filter(|from| *from < begin.target),
                 // A target that begins anew has lost what it had.
                 due: (begin.target > 0 || self.last_position > Some(0))
                     .then_some(OffsetPair { source: from, target: -1 }),
@@ -452,6 +463,22 @@ mod tests {
             assert_eq!(ranges, Vec::from_iter(expected), "{case}");
             audit.on_searched(&next, &ranges, None);
             assert_eq!(audit.unexplained(&next), [], "{case}");
+        }
+    }
+
+    #[test]
+    fn offsets_that_the_target_may_have_reused_are_read_again_after_an_incident() {
+        for (case, first, expected) in [
+            ("its own copies", look((0, 0), 0, 0), 0..90),
+            ("other records before them", look((0, 8), 0, 0), 0..90),
+            ("a copy that is continued", look((7, 8), 0, 0), 8..90),
+        ] {
+            let mut audit = PartitionAudit::new(&first);
+            audit.on_searched(&first, &[0..1, 20..30], None);
+            let next = look((50, 90), 0, 0);
+            audit.follow(&next);
+            audit.on_compared(audit.begin(), false, 0);
+            assert_eq!(audit.unexplained(&next), [expected], "{case}");
         }
     }
 

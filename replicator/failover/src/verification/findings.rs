@@ -85,6 +85,11 @@ impl AuditFindings {
         self.list.retain(|one| !(one.kind.is_of_source_records() && is_repaired(one)));
     }
 
+    /// The target may have given the offsets of accepted records to others, which nobody has accepted.
+    pub fn forget_accepted_writers(&mut self, accepted_until_ms: i64) {
+        self.list.retain(|one| one.kind != FindingKind::WrittenAtTarget || one.at_ms > accepted_until_ms);
+    }
+
     /// Adds a range, unless it is known. It extends a finding of its kind that is still open.
     pub fn add(
         &mut self,

@@ -201,8 +201,11 @@ impl Auditor {
                 let (id, start) = (look.remote_topic_id, look.source_start);
                 shared
                     .losses
-                    .change_findings(&shared.id, &place, |findings, _| {
-                        findings.retain(id, start, copied_again_from)
+                    .change_findings(&shared.id, &place, |findings, accepted_until_ms| {
+                        findings.retain(id, start, copied_again_from);
+                        if copied_again_from.is_some() {
+                            findings.forget_accepted_writers(accepted_until_ms);
+                        }
                     })
                     .await?;
             }
