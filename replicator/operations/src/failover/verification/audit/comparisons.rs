@@ -165,7 +165,7 @@ impl Comparisons {
         let (sides, topic) = (&self.sides, &seen.place.0);
         let range = (returned.start.max(seen.look.source_start), returned.end.min(copied.end.source) - 1);
         let must_have_all = sides.starts_at_earliest(topic)
-            && can_compare(sides, seen)
+            && has_lasting_records(topic)
             && !sides.settings(topic).is_compacted;
         let mut found = None;
         if must_have_all && seen.look.era == 0 && range.0 <= range.1 {
