@@ -21,6 +21,8 @@ pub(super) struct OpenTransaction {
     index: usize,
     producer_id: i64,
     first_offset: i64,
+    /// The timestamp of its newest record, if the source tells it.
+    last_written_ms: Option<i64>,
 }
 
 impl CopiedPartition {
@@ -33,6 +35,7 @@ impl CopiedPartition {
 
     /// A fetch was answered: what blocked may be gone.
     pub(super) fn note_progress(&mut self, now_ms: u64) {
+        self.first_source_end = self.first_source_end.or(self.told_at_ms.map(|_| self.source.end));
         if !self.is_behind_transaction() {
             self.blocked_since_ms = None;
             self.blocked = None;
@@ -85,6 +88,10 @@ impl CopyTask {
                 continue;
             };
             let since_ms = unix_ms() - i64::try_from(now_ms - since_ms).unwrap_or(0);
+            // Otherwise each restart would hide the age of a hanging transaction.
+            let began_earlier = copied.first_source_end == Some(open.first_offset);
+            let since_ms =
+                open.last_written_ms.filter(|_| began_earlier).map_or(since_ms, |at_ms| at_ms.min(since_ms));
             let name = &copied.assignment.name;
             if copied.blocked.is_none() {
                 warn!(
@@ -115,19 +122,23 @@ async fn find(connection: &Connection, asked: Vec<(usize, String, i32, i64)>) ->
     });
     let request = DescribeProducersRequest { topics: topics.collect() };
     let response = connection.call(&request).await.ok();
-    let mut holders: BTreeMap<(String, i32), i64> = BTreeMap::new();
+    let mut holders: BTreeMap<(String, i32), (i64, i64)> = BTreeMap::new();
     for topic in response.into_iter().flat_map(|response| response.topics) {
         for partition in topic.partitions {
             let open =
                 partition.active_producers.iter().filter(|producer| producer.current_txn_start_offset >= 0);
             if let Some(first) = open.min_by_key(|producer| producer.current_txn_start_offset) {
-                holders.insert((topic.name.clone(), partition.partition_index), first.producer_id);
+                holders.insert(
+                    (topic.name.clone(), partition.partition_index),
+                    (first.producer_id, first.last_timestamp),
+                );
             }
         }
     }
     let found = asked.into_iter().map(|(index, topic, partition, first_offset)| {
-        let producer_id = holders.get(&(topic, partition)).copied().unwrap_or(-1);
-        OpenTransaction { index, producer_id, first_offset }
+        let (producer_id, last_timestamp) = holders.get(&(topic, partition)).copied().unwrap_or((-1, -1));
+        let last_written_ms = Some(last_timestamp).filter(|at_ms| *at_ms > 0);
+        OpenTransaction { index, producer_id, first_offset, last_written_ms }
     });
     found.collect()
 }

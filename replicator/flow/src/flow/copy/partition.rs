@@ -87,6 +87,8 @@ pub(in crate::flow) struct CopiedPartition {
     /// Since when an open transaction is all that is ahead, and the state that says so.
     pub(in crate::flow) blocked_since_ms: Option<u64>,
     pub(in crate::flow) blocked: Option<PartitionState>,
+    /// Where the readable records ended in the source's first answer. A transaction that begins there may have been open for long.
+    pub(in crate::flow) first_source_end: Option<i64>,
     /// Refused records are on their way to ledger and dead-letter topic.
     pub(in crate::flow) is_setting_aside: bool,
     /// What the target refused before the partition was tried again.
@@ -163,6 +165,7 @@ impl CopiedPartition {
             began: began_at(&position, 0, is_refilling),
             blocked_since_ms: None,
             blocked: None,
+            first_source_end: None,
             is_setting_aside: false,
             refusal: None,
             synced: None,
