@@ -97,6 +97,9 @@ pub struct PartitionAudit {
     /// The target offset of the position in the last round.
     #[serde(skip)]
     last_position: Option<i64>,
+    /// The map has begun anew since the first look, so an earlier copy of any range may precede it.
+    #[serde(skip)]
+    pub has_restarted: bool,
     /// These two are those of the last round.
     #[serde(skip)]
     source_start: i64,
@@ -159,6 +162,7 @@ impl PartitionAudit {
             let reused_from =
                 (self.writers_until - BEFORE_INCIDENT).max(self.others_until).min(self.writers_until);
             *self = Self {
+                has_restarted,
                 writers_until: self.writers_until.min(begin.target),
                 others_until: if has_passed_copy {
                     begin.target
@@ -342,6 +346,7 @@ impl PartitionAudit {
             last_position: None,
             source_start: 0,
             gap_end: 0,
+            has_restarted: false,
             skipped_at_ms: None,
             late_reads,
             ..self.clone()

@@ -129,7 +129,10 @@ pub(super) async fn judge(
             end if end <= copied.begin.target => Some(copied.begin.source),
             end => sides.copy.offsets.exact(Direction::ToSource, &copied.name, end).await,
         };
-        if let Some(next) = next_copy.filter(|_| is_anonymous && sought == *range) {
+        // The flow's own records have holes too if the target has deleted some, or a person has moved the position.
+        let is_whole = sought == *range && (range.start == 0 || range.start > seen.look.target_log.start);
+        let follows_reset = seen.audit.has_restarted && range.end <= copied.begin.target;
+        if let Some(next) = next_copy.filter(|_| is_anonymous && is_whole && !follows_reset) {
             let next = next.max(logs.source.offset(ListOffsetsAt::Earliest).await?);
             let later = logs.source.first_marks(&logs.rules, next..i64::MAX, PART).await?;
             found.extend(repeats.skip_any_of(&later).then_some((FindingKind::WrittenAtTarget, offsets)));
