@@ -124,11 +124,8 @@ fn the_count_stops_at_the_first_batch_that_the_target_does_not_have() {
                 &source,
                 &copies(&[(110, "old"), (120, "old"), (130, "old"), (140, "old")]),
             );
-            let expected = if value == "old" {
-                vec![]
-            } else {
-                continues_after(StateName::Diverged, (120, end - 1)).into()
-            };
+            let expected =
+                if value == "old" { vec![] } else { continues_after(StateName::Diverged, (120, -1)).into() };
             assert_eq!(
                 (partition.poll(), partition.position()),
                 (expected, position),
@@ -144,7 +141,7 @@ fn a_marker_of_a_later_epoch_is_not_passed_before_the_next_record_is_compared() 
     let source =
         [batch(100, 0, "old"), Prepared::skipped(110, 111, 1, SkipReason::Control), batch(111, 1, "new")];
     settle(&mut partition, &source, &copies(&[(110, "old")]));
-    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, 139)));
+    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, -1)));
 }
 
 #[test]
@@ -163,7 +160,7 @@ fn the_count_continues_if_the_target_has_no_copy_to_compare() {
 #[test]
 fn a_layout_that_is_not_the_last_one_repeats_no_record() {
     let numbered = |base| batch_of(base, 0, ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]);
-    for (behind_gap, lost) in [(125, (120, 129)), (500, (-1, 129))] {
+    for (behind_gap, lost) in [(125, (120, -1)), (500, (-1, 129))] {
         let mut position = with_a_batch().replicator.position_to_store().0;
         position.layout = Some(Layout::default());
         let mut partition = Partition::new(starting(position), LossPolicy::Continue);
