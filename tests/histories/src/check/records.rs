@@ -255,7 +255,10 @@ fn refilled_upstream(facts: &Facts, id: &LogId) -> BTreeSet<RecordId> {
     let routes = routes(facts);
     let sources = routes.iter().filter(|route| route.to == *id).map(|route| &route.from);
     let refilled = sources.flat_map(|from| {
-        facts.remaining_repeats(from).filter(|record| facts.records[*record].deleted_at.contains(&from.site))
+        facts
+            .remaining_repeats(from)
+            .map(|(_, record)| record)
+            .filter(|record| facts.records[*record].deleted_at.contains(&from.site))
     });
     refilled.collect()
 }
@@ -280,17 +283,20 @@ pub(super) fn doubled(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> Optio
 
 fn reordered(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Option<Failure> {
     let (mut is_seen, mut newest) = (vec![false; facts.records.len()], BTreeMap::new());
-    // The order is that of the first copies. The log cleaner or retention may have left only a requested repeat.
-    let mut repeats = refilled_upstream(facts, id);
+    let mut places =
+        Vec::from_iter(log.entries.iter().filter_map(|entry| Some((entry.offset, entry.record?))));
     if !facts.anonymous_flows.is_empty() {
-        let remaining = facts.remaining_repeats(id);
-        repeats.extend(remaining.filter(|record| is_repeat_requested(facts, id, &facts.records[*record])));
+        // The order is that of the first copies. The log cleaner or retention may have left only a requested repeat.
+        let is_requested =
+            |(_, record): &(i64, RecordId)| is_repeat_requested(facts, id, &facts.records[*record]);
+        places.extend(facts.remaining_repeats(id).filter(is_requested));
+        places.sort_unstable();
     }
-    repeats.into_iter().for_each(|record| is_seen[record] = true);
-    for record in log
-        .records()
-        .filter(|record| !std::mem::replace(&mut is_seen[*record], true) && !reports.name(*record))
-    {
+    refilled_upstream(facts, id).into_iter().for_each(|record| is_seen[record] = true);
+    for (_, record) in places {
+        if std::mem::replace(&mut is_seen[record], true) || reports.name(record) {
+            continue;
+        }
         let written = &facts.records[record];
         if written.may_repeat || written.is_optional() || written.not_expected_at.contains(&id.site) {
             continue;

@@ -460,15 +460,15 @@ impl Facts {
         self.ever_at(log, 0..=i64::MAX)
     }
 
-    /// The records that a log has had at a lower offset than the first one at which it has them now.
+    /// The records that a log has had at a lower offset than the first one at which it has them now, each with that offset.
     pub(in crate::check) fn remaining_repeats(
         &self,
         log: &LogId,
-    ) -> impl Iterator<Item = RecordId> + use<'_> {
+    ) -> impl Iterator<Item = (i64, RecordId)> + use<'_> {
         let entries = self.logs.get(log).into_iter().flat_map(|log| &log.entries).rev();
         let first = BTreeMap::from_iter(entries.filter_map(|entry| Some((entry.record?, entry.offset))));
         let ever = self.seen.get(log).into_iter().flatten();
-        ever.filter(move |(offset, id)| first.get(id).is_some_and(|first| offset < first)).map(|(_, id)| *id)
+        ever.filter(move |(offset, id)| first.get(id).is_some_and(|first| offset < first)).copied()
     }
 
     /// The records that have ever been at another cluster than the one that accepted them.
