@@ -148,7 +148,8 @@ fn a_truncation_between_the_stored_position_and_the_end_of_the_copy_is_found() {
     strait.wait_partition(FLOW, ("orders", 0), "running", LATE_REQUESTS + SOON).expect("running");
     let wanted = [expected("old", 0..150), expected("new", 0..80)].concat();
     assert_target(&bridge, &mut strait, "orders", &wanted);
-    assert_losses(&mut strait, "orders", &[("diverged", (100, 149))]);
+    // The last 50 copies were never counted, so markers may have lain between their records.
+    assert_losses(&mut strait, "orders", &[("diverged", (100, -1))]);
 
     // This time the count enters a leader epoch whose records the target does have.
     strait.kill().expect("killed");
