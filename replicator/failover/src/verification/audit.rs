@@ -97,7 +97,7 @@ pub struct PartitionAudit {
     /// The target offset of the position in the last round.
     #[serde(skip)]
     last_position: Option<i64>,
-    /// The map has begun anew since the first look, so an earlier copy of any range may precede it.
+    /// The map has restarted since the first look, so an earlier copy of any range may precede it.
     #[serde(skip)]
     pub has_restarted: bool,
     /// These two are those of the last round.
@@ -170,7 +170,7 @@ impl PartitionAudit {
                     self.others_until.min(begin.target)
                 },
                 earlier_from: self.earlier_from.or(Some(reused_from)).filter(|from| *from < begin.target),
-                // A target that begins anew has lost what it had.
+                // A target whose offsets begin at 0 again has lost what it had.
                 due: (begin.target > 0 || self.last_position > Some(0))
                     .then_some(OffsetPair { source: from, target: -1 }),
                 ..Self::new(look)
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn the_offsets_before_a_map_that_begins_anew_are_compared_if_the_target_had_copies() {
+    fn the_offsets_before_a_map_that_restarts_at_0_are_compared_if_the_target_had_copies() {
         for (copies, due) in [(0, None), (9, Some(100))] {
             let first = Look {
                 position: OffsetPair { source: 100 + copies, target: copies },
