@@ -123,10 +123,7 @@ async function moveBack(page, look) {
   await page.getByText('2 of 2 pairs are protected').waitFor();
   await tour(page, look, 'returned');
   const move = await action(pairOf(page), 'Move to east', { Reason: 'east is back' });
-  await move.dialog.getByText('It would not begin').waitFor();
-  await look('unsent');
-  await move.dialog.getByLabel('Export them').check();
-  assert.deepEqual(JSON.parse((await move.confirm()).body), { to: 'east', unsent: 'export' });
+  assert.deepEqual(JSON.parse((await move.confirm()).body), { to: 'east' });
   await stands(page, 'protected', 'east');
   await look('home');
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use strait_failover::aside::BlockingTransaction;
 use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_health::facts::{Clients, Facts, Finding, FlowFacts, TopicFacts};
 use strait_health::{Health, RunningOperation, ShardFacts};
@@ -134,6 +135,21 @@ impl HealthSource {
         facts.uncopied_topics = uncopied
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
             .collect();
+        for open in self.control.role(&status.id).blocked_by.iter().filter(|_| !flow.paused) {
+            // No user has paused such a topic, and none can resume it.
+            facts
+                .topics
+                .get_mut(&open.remote_topic)
+                .into_iter()
+                .for_each(|topic| topic.troubled_partitions.clear());
+            let reason =
+                BlockingTransaction::describe(std::slice::from_ref(open), &flow.target).unwrap_or_default();
+            facts.uncopied_topics.push((
+                open.remote_topic.clone(),
+                StateName::BlockedByTransaction.to_string(),
+                reason,
+            ));
+        }
         let stranded = self.failover.readiness.stranded_topics(flow).into_iter();
         facts
             .uncopied_topics

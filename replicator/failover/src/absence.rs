@@ -1,8 +1,8 @@
 //! What the status says about a flow whose clients have left its source: whether their records are copied back, and what to do next.
 
 use crate::active_side::ActiveRecord;
+use crate::aside::BlockingTransaction;
 use crate::operation::{Operation, OperationKind};
-use crate::settlement::choices_after_drop;
 use crate::topic_set::TopicSet;
 
 /// The state of a flow as people see it. REST also calls a flow `paused` if it copies nothing because clients work at its target;
@@ -32,10 +32,8 @@ pub struct Absence<'a> {
     pub is_derived: bool,
     /// The opposite flow is not paused, and selects every topic that was opened at the target.
     pub is_opposite_running: bool,
-    /// The records at the source that wait for a decision, if they were counted.
-    pub unsent_records: Option<u64>,
-    /// The flow has `offsets = "same"`.
-    pub keeps_offsets: bool,
+    /// The transactions at the source that keep the opposite flow from copying some topics.
+    pub blocked_by: &'a [BlockingTransaction],
     /// The id of the cluster that answers at the source's address.
     pub source_id: Option<&'a str>,
 }
@@ -53,8 +51,7 @@ impl<'a> Absence<'a> {
             is_paused: false,
             is_derived: false,
             is_opposite_running: false,
-            unsent_records: None,
-            keeps_offsets: false,
+            blocked_by: &[],
             source_id: None,
         }
     }
@@ -140,11 +137,11 @@ impl<'a> Absence<'a> {
             (false, _) if self.is_reversing() => format!(
                 "Strait is bringing {source} up to date; `strait status {id} operation` shows what it is waiting for"
             ),
-            (true, _) if let Some(records @ 1..) = self.unsent_records => format!(
-                "{records} records exist only at {source} and wait for your decision; to move clients there, run \
-                 `strait move {id} --to {source} --unsent drop`{}",
-                choices_after_drop(self.keeps_offsets)
-            ),
+            (true, _) if let Some(advice) = BlockingTransaction::describe(self.blocked_by, source) => {
+                format!(
+                    "{advice}. Strait then copies that topic back; if it does not, run `strait failover reverse {id}`"
+                )
+            }
             (true, _) => format!("to move clients back to {source}, run `strait move {id} --to {source}`"),
             (false, true) if is_rebuilt => format!(
                 "{source} has returned with a new cluster id; to fill it, run `strait move {id} --to {target}`"
@@ -228,6 +225,8 @@ mod tests {
         let failed_over = Absence { record: Some(&own), ..Absence::new("east", "west") };
         let moved = Absence { last: Some(&moved), ..failed_over };
         let copied = Absence { is_opposite_running: true, ..moved };
+        let (topic, remote_topic) = ("a".to_owned(), "east.a".to_owned());
+        let open = [BlockingTransaction { topic, partition: 0, start_offset: 7, remote_topic }];
         for (absence, expected) in [
             (Absence { record: Some(&opposite), ..moved }, "nothing to do"),
             (failed_over, "when east is back"),
@@ -235,13 +234,13 @@ mod tests {
             (Absence { source_id: Some("first"), ..moved }, "Strait copies back to east"),
             (Absence { source_id: Some("second"), ..moved }, "east has returned with a new cluster id"),
             (Absence { running: Some(&reverse), ..moved }, "Strait is bringing east up to date"),
-            (Absence { unsent_records: Some(3), ..copied }, "3 records exist only at east"),
-            (Absence { unsent_records: Some(0), ..copied }, "to move clients back to east"),
+            (
+                Absence { blocked_by: &open, ..copied },
+                "an open transaction at east blocks the reading of a-0 (from offset 7);",
+            ),
+            (copied, "to move clients back to east"),
         ] {
             assert!(absence.next_step().starts_with(expected), "{}", absence.next_step());
         }
-        let unsent = |keeps_offsets| Absence { unsent_records: Some(3), keeps_offsets, ..copied }.next_step();
-        assert!(unsent(false).ends_with("--unsent drop`, `export` or `replay`"));
-        assert!(unsent(true).ends_with("--unsent drop` or `export`"));
     }
 }

@@ -1,6 +1,6 @@
 //! What keeps an operation from beginning although it is its [turn](crate::turn).
 
-use crate::operation::{Direction, Operation, OperationKind, Side, Unsent};
+use crate::operation::{Direction, Operation, OperationKind, Side};
 use crate::third_cluster::{Link, LinkKind, towards_clients};
 use crate::way_back::WayBack;
 
@@ -51,8 +51,7 @@ pub struct Admission {
     pub derives_way_back: bool,
     /// A moving topic that returns to the source by way of a third cluster.
     pub circling_topic: Option<String>,
-    /// The unsent records that wait for a decision at the target. `None` if there are some that no report lists.
-    pub waiting_records: Option<u64>,
+
     /// In a move of single topics: one of them that the clients of a gateway use.
     pub gateway_topic: Option<String>,
 }
@@ -75,26 +74,14 @@ pub enum Refusal {
     Ring {
         topic: String,
     },
-    /// Records that no report lists can be neither dropped nor exported.
-    UnlistedRecords,
-    /// The user has not said what becomes of so many unsent records.
-    UndecidedRecords(u64),
 }
 
 impl Admission {
     pub fn new(way_back: WayBack, derives_way_back: bool) -> Self {
-        Self {
-            elsewhere: Vec::new(),
-            way_back,
-            derives_way_back,
-            circling_topic: None,
-            waiting_records: Some(0),
-            gateway_topic: None,
-        }
+        Self { elsewhere: Vec::new(), way_back, derives_way_back, circling_topic: None, gateway_topic: None }
     }
 
-    /// Returns what the operation does with unsent records.
-    pub fn admit(self, operation: &Operation) -> Result<Unsent, Refusal> {
+    pub fn admit(self, operation: &Operation) -> Result<(), Refusal> {
         let Operation { kind, options, .. } = *operation;
         // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
         let is_allowed = |one: &Elsewhere| match one {
@@ -122,13 +109,7 @@ impl Admission {
                 return Err(Refusal::Ring { topic });
             }
         }
-        match (self.waiting_records, options.unsent) {
-            (_, chosen) if kind != OperationKind::Promote => Ok(chosen),
-            (None, chosen) if chosen != Unsent::Replay => Err(Refusal::UnlistedRecords),
-            (None | Some(0), _) => Ok(Unsent::Ask),
-            (Some(records), Unsent::Ask) => Err(Refusal::UndecidedRecords(records)),
-            (Some(_), chosen) => Ok(chosen),
-        }
+        Ok(())
     }
 }
 
@@ -209,20 +190,6 @@ mod tests {
                 admission.clone().admit(&single),
                 Err(Refusal::SplitsGateway { topic: "orders".to_owned() })
             );
-        }
-    }
-
-    #[test]
-    fn a_move_asks_about_the_records_that_wait_at_its_target() {
-        let dropping = with(begun(Promote), |options| options.unsent = Unsent::Drop);
-        for (waiting_records, operation, expected) in [
-            (Some(3), begun(Promote), Err(Refusal::UndecidedRecords(3))),
-            (Some(3), dropping.clone(), Ok(Unsent::Drop)),
-            (Some(0), dropping.clone(), Ok(Unsent::Ask)),
-            (None, dropping, Err(Refusal::UnlistedRecords)),
-            (None, with(begun(Promote), |options| options.unsent = Unsent::Replay), Ok(Unsent::Ask)),
-        ] {
-            assert_eq!(Admission { waiting_records, ..plain() }.admit(&operation), expected, "{operation:?}");
         }
     }
 

@@ -11,7 +11,7 @@ pub enum Preparation {
     ForgetDeletedTopics,
     /// It gets a position in each partition where it could not find the right one itself.
     SetPositions,
-    /// The unsent records that must not be copied are entered into its ledger.
+    /// The records that are set aside at its source are entered into its ledger.
     SkipUnsent,
     /// It passes the records that were copied to its source while it rested.
     PassReturned,
@@ -25,8 +25,7 @@ pub struct RestingFlow {
     pub exists: bool,
     /// Its source may have records from before clients last left it, as after a failover.
     pub has_unsent: bool,
-    /// The operation has counted those records itself, and has applied `--unsent` to them.
-    pub is_settled: bool,
+
     /// It copies each remote topic back into its original.
     pub is_inverse: bool,
     /// Its repair may cover topics that the operation leaves where they are.

@@ -70,6 +70,8 @@ pub struct CopyBack {
     pub is_running: bool,
     /// A person has aborted that operation.
     pub was_aborted_on_request: bool,
+    /// The copy back has begun, although the source has unsent records that are not set aside yet.
+    pub is_unfinished: bool,
     /// The reverses since the last move.
     pub attempts: usize,
 }
@@ -77,17 +79,17 @@ pub struct CopyBack {
 impl CopyBack {
     /// Whether Strait is to begin a reverse without a command.
     pub fn is_due(self, last: &Operation, now_ms: i64) -> bool {
-        let is_needed = match (last.kind, last.state) {
-            (OperationKind::Failover, OperationState::Done) => true,
+        let may_repeat = self.attempts < MOST_ATTEMPTS;
+        match (last.kind, last.state) {
+            (OperationKind::Failover, OperationState::Done) => last.options.reverse,
             (OperationKind::Reverse, _) if self.was_aborted_on_request => false,
+            (OperationKind::Reverse, OperationState::Done) => self.is_unfinished && may_repeat,
             (OperationKind::Reverse | OperationKind::Failback, OperationState::Aborted) => {
-                !self.is_running
-                    && self.attempts < MOST_ATTEMPTS
-                    && last.ended_at_ms < Some(now_ms - RETRY_AFTER_MS)
+                let is_needed = if self.is_running { self.is_unfinished } else { last.options.reverse };
+                is_needed && may_repeat && last.ended_at_ms < Some(now_ms - RETRY_AFTER_MS)
             }
             _ => false,
-        };
-        is_needed && last.options.reverse
+        }
     }
 }
 
@@ -180,6 +182,21 @@ mod tests {
             assert_eq!(copy_back.is_due(&last, now_ms), expected, "{kind:?} {state:?} {copy_back:?}");
             let declined = Operation { options: Options { reverse: false, ..last.options }, ..last };
             assert!(!copy_back.is_due(&declined, now_ms));
+        }
+    }
+
+    #[test]
+    fn a_copy_back_that_has_left_records_unexamined_gets_another_reverse() {
+        let whole = CopyBack { is_running: true, attempts: 1, ..CopyBack::default() };
+        let unfinished = CopyBack { is_unfinished: true, ..whole };
+        for (state, copy_back, expected) in [
+            (Done, whole, false),
+            (Done, unfinished, true),
+            (Aborted, unfinished, true),
+            (Done, CopyBack { attempts: MOST_ATTEMPTS, ..unfinished }, false),
+        ] {
+            let last = ended(Reverse, state, Step::CountUnsent);
+            assert_eq!(copy_back.is_due(&last, RETRY_AFTER_MS + 1), expected, "{state:?} {copy_back:?}");
         }
     }
 }

@@ -182,17 +182,18 @@ impl Round {
     }
 
     /// The moves, with the records that each group reads again. `counts` answers [`Self::to_count`] in its order.
-    pub fn counted(mut self, counts: &[Option<u64>], leaves_unsent_out: bool) -> Vec<GroupMove> {
+    pub fn counted(mut self, counts: &[Option<u64>], are_unsent_replayed: bool) -> Vec<GroupMove> {
         // A count covers every group that had offsets at the source, so the others have read nothing there.
         let is_known =
             self.last_unsent.is_empty() || self.moves.iter().any(|moved| moved.read_unsent.is_some());
         for (index, moved) in self.moves.iter_mut().enumerate() {
             let read_unsent = moved.read_unsent.or(is_known.then_some(0));
-            moved.replayed = match leaves_unsent_out {
+            // Records that are set aside stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
+            let is_before_unsent = self.before_unsent.contains(&index);
+            moved.replayed = match are_unsent_replayed {
                 _ if !moved.is_synced() => None,
-                false => read_unsent,
-                // Dropped records stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
-                true => (read_unsent == Some(0) || !self.before_unsent.contains(&index)).then_some(0),
+                true => read_unsent.filter(|_| !is_before_unsent),
+                false => (read_unsent == Some(0) || !is_before_unsent).then_some(0),
             };
         }
         for ((_, groups), count) in self.repeats.values().flatten().zip(counts) {
@@ -284,9 +285,9 @@ mod tests {
 
     #[test]
     fn unsent_records_make_the_repeats_unknown_unless_the_group_passes_them() {
-        for (offset, leaves_unsent_out, replayed) in [(8, true, Some(0)), (7, true, None), (8, false, None)] {
+        for (offset, are_replayed, replayed) in [(8, false, Some(0)), (7, false, None), (8, true, None)] {
             let round = add(Round::new([(place(), 7)].into()), None, at(offset), None);
-            assert_eq!(round.counted(&[], leaves_unsent_out)[0].replayed, replayed);
+            assert_eq!(round.counted(&[], are_replayed)[0].replayed, replayed);
         }
     }
 

@@ -60,12 +60,11 @@ pub mod report;
 pub mod repair;
 // The search for it in both logs.
 pub mod damage_search;
-// The lost or unsent records whose keys have newer values.
-pub mod outdated_values;
+
 // Which cluster has which offsets of that source.
 pub mod stretches;
 // What becomes of the records that only that source has.
-pub mod settlement;
+pub mod aside;
 // Time limits and pauses for large flows.
 pub mod scale;
 // Where the flow that starts after a move begins in a partition.

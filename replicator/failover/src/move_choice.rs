@@ -27,8 +27,6 @@ pub enum Objection {
     NotCopiedBack,
     /// Clients are at the destination, and the cluster that needs a copy does not answer.
     CannotCopyBack,
-    /// This many records exist only at the destination.
-    Unsent(u64),
 }
 
 /// What is known about two clusters when somebody asks for a move from one to the other.
@@ -46,8 +44,7 @@ pub struct Situation<'a> {
     pub is_at_rest: bool,
     /// Single topics are at the destination, and a failover has taken some of them there.
     pub has_failed_over_topics: bool,
-    /// The unsent records at the destination about which the user has not decided, if they have been counted.
-    pub undecided_records: Option<u64>,
+
     pub accepts_loss: bool,
 }
 
@@ -73,8 +70,7 @@ impl Situation<'_> {
         })
     }
 
-    /// What keeps an operation from beginning, whether Strait has chosen it or a user has named it. A failback counts the unsent
-    /// records itself, and so stops later if their number is not known here.
+    /// What keeps an operation from beginning, whether Strait has chosen it or a user has named it.
     pub fn objection_to(&self, kind: OperationKind) -> Option<Objection> {
         match kind {
             OperationKind::Failover => (!self.accepts_loss).then_some(Objection::Loss),
@@ -87,9 +83,7 @@ impl Situation<'_> {
             OperationKind::Reverse => {
                 (self.origin == Origin::Unreachable).then_some(Objection::CannotCopyBack)
             }
-            OperationKind::Failback => {
-                self.undecided_records.filter(|records| *records > 0).map(Objection::Unsent)
-            }
+            OperationKind::Failback => None,
         }
     }
 }
@@ -157,8 +151,6 @@ mod tests {
             (Situation { origin: Origin::Emptied, ..down }, Reverse, None),
             (split, Promote, Some(Objection::NotCopiedBack)),
             (Situation { is_destination_copied: true, ..split }, Promote, None),
-            (Situation { undecided_records: Some(3), ..split }, Failback, Some(Objection::Unsent(3))),
-            (Situation { undecided_records: Some(0), ..split }, Failback, None),
             (split, Failback, None),
         ] {
             assert_eq!(situation.objection_to(kind), expected, "{kind:?} in {situation:?}");

@@ -31,7 +31,7 @@ pub struct Damage {
     pub lost_from: i64,
     /// The target offset of that record.
     pub refill_from: i64,
-    /// The source still has the originals of the copies below this target offset. A replay has put them behind records that it has lost.
+    /// The source still has the originals of the copies below this target offset. A replay of release 0.4.0 has put them behind records that it has lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_copies_until: Option<i64>,
 }

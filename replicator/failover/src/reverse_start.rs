@@ -149,7 +149,7 @@ impl PartitionFacts {
         }
     }
 
-    /// That would also pass the unsent records before those copies, which the user may have replayed.
+    /// That would also pass the unsent records before those copies, which release 0.4.0 may have replayed.
     fn passes_earlier_copies(&self) -> bool {
         self.had_anonymous_copies && !self.may_have_unsent && !self.keeps_offsets
     }

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::active_side::ActiveRecord;
+use crate::aside::BlockingTransaction;
 use crate::operation::OperationKind;
-use crate::report::UnsentPartition;
 use crate::topic_set::TopicSet;
 use crate::way_back::is_moved_pattern;
 
@@ -29,11 +29,11 @@ pub struct Role {
     returned_topics: BTreeSet<String>,
     /// A failover has stopped the flow, so its source may hold records that are older than those at its target.
     pub has_unsent: bool,
-    /// How many these are, once they were counted. They wait for a decision.
+    /// How many these are, once they were counted.
     pub unsent_records: Option<u64>,
-    /// The topics of the source for which that decision was made when they moved there alone.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub settled_topics: BTreeSet<String>,
+    /// The flow leaves the topics of these transactions paused, which are open at its target.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blocked_by: Vec<BlockingTransaction>,
     /// Set if the flow exists only as the way back of another flow.
     pub derived: Option<DerivedFlow>,
 }
@@ -67,7 +67,7 @@ impl Role {
         let mut changed = self.clone();
         change(&mut changed);
         changed.unsent_records.take_if(|_| !changed.has_unsent);
-        changed.settled_topics.retain(|_| changed.unsent_records.is_some());
+
         if changed != *self {
             changed.generation = self.generation.saturating_add(1).max(now_ms);
         }
@@ -75,7 +75,7 @@ impl Role {
     }
 
     /// Leaves out the topics that the flow's `record` has at its target, even if the role of that move was lost or never stored. Only a later
-    /// decision overrules the record, such as a replay or a forced resume.
+    /// decision overrules the record, such as a forced resume.
     pub fn obey(&mut self, record: &ActiveRecord) {
         let Some(stopped_at_ms) = record.flow_stopped_at_ms.filter(|at_ms| *at_ms > self.generation) else {
             return;
@@ -97,21 +97,9 @@ impl Role {
         }
     }
 
-    /// Those of the `counted` records of a way back that still wait for a decision.
-    pub fn waiting(&self, mut counted: Vec<UnsentPartition>) -> Vec<UnsentPartition> {
-        counted.retain(|one| {
-            self.derived.is_some()
-                && self.unsent_records.is_some()
-                && !self.settled_topics.contains(&one.topic)
-        });
-        counted
-    }
-
-    /// The flow begins to copy the topics of the `settled` records. Others may be `left` for a later move.
-    pub fn settle(&mut self, settled: &[UnsentPartition], left: &[UnsentPartition]) {
-        self.settled_topics.extend(settled.iter().map(|one| one.topic.clone()));
-        (self.has_unsent, self.unsent_records) =
-            (!left.is_empty(), Some(left.iter().map(|one| one.records).sum()));
+    /// The topics that the flow leaves paused.
+    pub fn blocked_topics(&self) -> BTreeSet<String> {
+        self.blocked_by.iter().map(|one| one.remote_topic.clone()).collect()
     }
 
     /// Whether the flow is only a way back, and is known to have left no records behind.
@@ -119,7 +107,7 @@ impl Role {
         self.derived.is_some() && !self.may_have_unsent()
     }
 
-    /// Whether records that wait for a decision were counted at the flow's source, or have yet to be counted.
+    /// Whether unsent records were counted at the flow's source, or have yet to be counted.
     pub fn may_have_unsent(&self) -> bool {
         self.has_unsent && self.unsent_records != Some(0)
     }

@@ -125,7 +125,7 @@ pub struct Clients {
     pub failed_reverse: Option<String>,
     /// When an application last wrote at the flow's source, although its clients had left.
     pub split_brain_at_ms: Option<i64>,
-    /// The records that only the flow's source has, and that wait for a decision.
+    /// The records that only the flow's source has, because a failover has left them unsent.
     pub unsent_records: Option<u64>,
 }
 

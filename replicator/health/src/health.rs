@@ -184,10 +184,7 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
     let (hop, mut notes) = (&placement.own, Vec::new());
     if let Some(records @ 1..) = hop.opposite.and_then(|left| left.clients.unsent_records) {
         notes.push(format!(
-            "{} has {} that {} lacks. The next move there needs `--unsent`.",
-            hop.to,
-            counted(records, "record"),
-            hop.from
+            "A failover has left {} at {} that {} lacks. To produce them again when clients return, add `--unsent replay` to that move.", counted(records, "record"), hop.to, hop.from
         ));
     }
     match hop.flow.filter(|flow| !flow.is_paused()) {

@@ -29,6 +29,8 @@ pub(crate) struct Arguments {
     #[arg(long)]
     accept_loss: bool,
     /// What to do with records that exist only at the destination, because an earlier move with --accept-loss left them there.
+    /// `export`, the default, leaves them aside and saved in a topic of their own; `replay` also produces them again; `drop` moves even if
+    /// they cannot be saved.
     #[arg(long, value_parser = ["drop", "export", "replay"])]
     unsent: Option<String>,
     /// Move only the clients of the topics that match this pattern, including their consumer groups; can be repeated.

@@ -133,11 +133,11 @@ fn copy_back(mut action: Action) -> Action {
 fn fields(to: &str, accepts_loss: bool) -> Vec<Field> {
     let loss = "Accept the loss of uncopied records if the active cluster does not answer";
     let choices = Kind::Choice(&[
-        ("drop", "Drop them: they are not copied"),
-        ("export", "Export them to a topic of their own"),
-        ("replay", "Replay them: append them after the newer records (not with equal offsets)"),
+        ("export", "Leave them aside; Strait has saved them in a topic of their own"),
+        ("replay", "Replay them: produce them again, after the newer records"),
+        ("drop", "Leave them aside, even if Strait cannot save them"),
     ]);
-    let hint = "An earlier unplanned move may have left such records. If it has, you must choose.";
+    let hint = "An earlier unplanned move may have left such records. By default they stay aside.";
     vec![
         Field::new("to", "", "", Kind::Fixed, "--to").required(to),
         topics(),

@@ -7,8 +7,8 @@ use crate::rewrite::LeftOut;
 use crate::state_record::{Key, Value};
 use crate::topic_partition::TopicPartition;
 
-/// The reason of a range that a move leaves out because its keys have newer values. That is no loss, but the flow treats such a range like
-/// a refused one.
+/// The stored reason of a range that a move of release 0.4.0 has left out because its keys had newer values. That is no loss, but the flow
+/// treats such a range like a refused one.
 pub const SUPERSEDED: &str = "superseded";
 
 /// One entry of the ledger. An offset of -1 stands for an end of the range that is unknown.
@@ -49,14 +49,6 @@ impl Loss {
             *is_accepted = true;
         }
         (key, value)
-    }
-
-    /// The same record for a range that is [`SUPERSEDED`].
-    pub fn superseded((key, mut value): (Key, Value)) -> (Key, Value) {
-        if let Value::Loss { reason, .. } = &mut value {
-            SUPERSEDED.clone_into(reason);
-        }
-        Self::accepted((key, value))
     }
 }
 
@@ -163,8 +155,9 @@ mod tests {
     #[test]
     fn superseded_values_are_left_out_and_wait_for_nobody() {
         let name = TopicPartition::new("prices", 0);
-        let (key, value) =
-            Loss::superseded(Loss::new(StateName::Refused, (5, 6)).record("a--b", "id", &name, 7));
+        let (key, _) = Loss::new(StateName::Refused, (5, 6)).record("a--b", "id", &name, 7);
+        let value =
+            Value::Loss { reason: SUPERSEDED.to_owned(), last_offset: 6, at_ms: 7, is_accepted: true };
         let stored = StoredLoss::of((&key, &value), "id").expect("an entry");
         assert_eq!((stored.reason.as_str(), stored.is_accepted), (SUPERSEDED, true));
         assert_eq!(Vec::from_iter(PartitionLedger::restore(&[stored])[&name].refused()), [(5, 6)]);

@@ -117,7 +117,7 @@ struct MoveRequest {
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Clients are already there, another operation runs, or the move needs `accept_loss`, `unsent` or `force`."),
+        (status = 409, description = "Clients are already there, another operation runs, or the move needs `accept_loss` or `force`."),
         (status = 502, description = "The destination can't store the operation."),
     )
 )]
@@ -151,7 +151,7 @@ async fn move_clients(
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Another operation runs, clients have moved already, the source is lost, or the move needs `unsent` or `force`."),
+        (status = 409, description = "Another operation runs, clients have moved already, the source is lost, or the move needs `force`."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]
@@ -223,7 +223,7 @@ async fn reverse(
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
-        (status = 409, description = "Another operation runs, clients have not moved, the target is lost, or the move needs `unsent` or `force`."),
+        (status = 409, description = "Another operation runs, clients have not moved, the target is lost, or the move needs `force`."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]

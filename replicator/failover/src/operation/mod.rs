@@ -67,14 +67,14 @@ impl OperationKind {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Unsent {
-    /// If there are any, the operation waits until one of the others is chosen.
-    #[default]
+    /// The same as `export`.
     Ask,
-    /// They are not copied, and are in the ledger. They stay in the source's log.
+    /// They stay in the source's log, and are in the ledger. Clients return even if Strait could not save them.
     Drop,
-    /// They are copied to a topic of their own at the target, and are not in the remote topic.
+    /// They stay in the source's log, are in the ledger, and are saved in a topic of their own at the target.
+    #[default]
     Export,
-    /// They are copied to the remote topic, behind what is there.
+    /// The same, and before clients leave the target, the saved records are produced there as an application would.
     Replay,
 }
 
@@ -118,7 +118,7 @@ impl Default for Options {
             send_clients_away: SendAway::AfterGroups,
             quiet_ms: 1_000,
             step_timeout_ms: 60_000,
-            unsent: Unsent::Ask,
+            unsent: Unsent::Export,
             reverse: true,
         }
     }
@@ -169,7 +169,7 @@ impl OperationKind {
             ]
             .concat(),
         };
-        if self == Self::Promote && options.unsent != Unsent::Ask {
+        if self == Self::Promote && options.unsent == Unsent::Replay {
             steps.insert(1, SettleUnsent);
         }
         if !options.reverse && self == Self::Promote {

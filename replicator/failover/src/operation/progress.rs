@@ -319,7 +319,7 @@ impl Operation {
             Step::RunFlow => self.flow_ran,
             Step::RunReverse => self.reverse_ran,
             Step::PauseReverse => !self.reverse_ran,
-            Step::PauseFlow => self.kind == OperationKind::Failback,
+
             _ => true,
         };
         // What was begun and did not end may have changed something.

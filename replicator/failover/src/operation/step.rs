@@ -119,9 +119,9 @@ pub enum Step {
     PauseReverse,
     /// The reverse flow copies; it is created if there is none.
     RunReverse,
-    /// Counts what the source took and the target never got.
+    /// Counts what the source took and the target never got, and sets that aside.
     CountUnsent,
-    /// Drops, exports or replays these.
+    /// Produces these records again, if the options ask for that.
     SettleUnsent,
     /// Brokers of Strait on the side that is left tell clients to bootstrap again.
     SendClientsAway,
@@ -194,8 +194,7 @@ impl Step {
             Self::PauseReverse => Some(Self::RunReverse),
             Self::RunReverse => Some(Self::PauseReverse),
             Self::PrepareGateways | Self::HoldGateways => Some(Self::ReleaseGateways),
-            // A replay lets the flow run.
-            Self::SettleUnsent => Some(Self::PauseFlow),
+
             _ => None,
         }
     }

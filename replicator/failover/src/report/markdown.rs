@@ -90,9 +90,8 @@ impl Report {
         };
         match operation.options.unsent {
             _ if operation.state != OperationState::Done || settled.unwrap_or(0) == 0 => "",
-            Unsent::Ask => "",
             Unsent::Drop => "dropped",
-            Unsent::Export => "exported",
+            Unsent::Ask | Unsent::Export => "exported",
             Unsent::Replay if self.findings.not_covered.is_empty() => "replayed",
             Unsent::Replay => "replayed, apart from any that the section \"Not covered\" names",
         }

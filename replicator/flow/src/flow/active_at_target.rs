@@ -1,6 +1,6 @@
 //! The topics of a flow's target at which clients work.
 //!
-//! A topic has one active cluster, however many flows copy it. A flow that still writes there, from a third cluster or for a replay, has
+//! A topic has one active cluster, however many flows copy it. A flow that still writes there, from a third cluster, has
 //! only an older copy of the topic's offsets and ACLs. Syncing them would undo what has happened at the target.
 
 use strait_replicator_core::acl_plan::TopicAcl;

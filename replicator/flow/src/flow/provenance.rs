@@ -233,7 +233,7 @@ impl Provenance {
     /// Whether the records of a source topic are older than any that applications have written at the target, as the source's state topic
     /// was last read. That is so if clients have moved to the target, or if the records come from the cluster that the target has replaced.
     pub(super) fn is_outdated(&self, flow: &Flow, topic: &str) -> Result<bool, StateError> {
-        // A replay, which belongs to an operation of this flow, leaves outdated values out itself.
+        // A move along this flow leaves the unsent records out itself.
         let is_target_active = self.active_record(flow)?.is_some_and(|record| {
             record.has_all_at(&flow.target) && record.term > 0 && record.flow() != flow.id()
         });

@@ -138,6 +138,7 @@ pub(super) fn desired(
 pub(super) fn apply_role(flow: &mut Flow, role: &Role) {
     flow.paused |= role.is_held;
     role.exclude_moved(&mut flow.topics_exclude);
+    flow.paused_topics.extend(role.blocked_topics());
 }
 
 /// A derived flow without the changes of users. It stays paused if this version does not understand its settings.

@@ -139,7 +139,12 @@ impl Control {
             )));
         }
         role.is_held &= !ends_hold;
-        let (records, mut after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
+        // A pause of the user must not take over those with which a move waits for a transaction.
+        let mut edited = before.clone();
+        if let Some(Flow { paused_topics, .. }) = &mut edited {
+            paused_topics.truncate(paused_topics.len().saturating_sub(role.blocked_topics().len()));
+        }
+        let (records, mut after) = self.prepare((&target, id), edit.clone(), edited, how).await?;
         after.iter_mut().for_each(|after| apply_role(after, &role));
         match (before.as_ref().filter(|_| how.is_external), &after) {
             (Some(before), Some(after)) => {

@@ -231,8 +231,8 @@ impl Control {
             if way_back.derived.is_some() && !way_back.is_settled_way_back() {
                 let target = &flow.target;
                 return conflict(&format!(
-                    "a failover may have left records that exist only at {target}. Settle them with `strait move {reverse} --to {target} \
-                     --unsent export`, and move back; if you do not need them, delete the flow {reverse} instead"
+                    "a failover may have left records that exist only at {target}. Save them with `strait move {reverse} --to {target}`, \
+                     and move back; if you do not need them, delete the flow {reverse} instead"
                 ));
             }
             return conflict(&format!(

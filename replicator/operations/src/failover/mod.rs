@@ -23,6 +23,8 @@ mod gateway;
 pub mod readiness;
 // Single records of both sides.
 mod records;
+// Records that correct the keys of a compacted partition.
+mod repair_records;
 // Reports of operations and drills.
 mod reports;
 // Both sides compared record by record.

@@ -3,6 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use strait_failover::operation::Operation;
+use strait_failover::operation::OperationState;
 use strait_failover::report::{Drill, DrillResult, Report};
 use tracing::{info, warn};
 
@@ -69,6 +70,11 @@ impl FailoverContext {
     pub(super) fn reported_operations(&self, flow: &str) -> impl Iterator<Item = Operation> {
         let ids = self.control.document_ids(flow, REPORT).into_iter().rev();
         ids.filter_map(move |id| self.reported_operation(flow, &id))
+    }
+
+    /// The newest operation of a flow that was not aborted.
+    pub(super) fn last_finished(&self, flow: &str) -> Option<Operation> {
+        self.reported_operations(flow).find(|one| one.state == OperationState::Done)
     }
 
     pub(super) fn reported_operation(&self, flow: &str, id: &str) -> Option<Operation> {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
+use strait_failover::aside::SAVED;
 use strait_failover::operation::{Direction, OperationState, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, PartitionAccount};
@@ -12,7 +13,6 @@ use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::state_record::State;
 use strait_replicator_flow::state_topic::Isolation;
 
-use super::export::EXPORTED;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, counted};
 use super::progress::{Leg, Offsets, named, newest_positions, places_of, read_each, read_from, selection_of};
@@ -160,7 +160,7 @@ impl Steps {
                 && !policy.is_internal_topic(topic)
                 && !policy.is_heartbeats_topic(topic)
                 && **topic != flow.dead_letter_topic()
-                && !topic.ends_with(EXPORTED)
+                && !topic.ends_with(SAVED)
         };
         Ok(metadata.topics.keys().filter(is_named_as_copy).cloned().collect())
     }

@@ -39,7 +39,7 @@ pub struct ActiveSide {
     pub moved_by: Option<String>,
     /// When this daemon last saw an application write at the side that clients have left; null if it has not.
     pub split_brain_at_ms: Option<i64>,
-    /// Records that exist only at the flow's source and wait for a decision; null unless they were counted after a failover.
+    /// Records that a failover has left unsent at the flow's source; null unless they were counted after a failover.
     pub unsent_records: Option<u64>,
 }
 

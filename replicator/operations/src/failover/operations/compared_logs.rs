@@ -18,8 +18,8 @@ use strait_wire::batch::Record;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
+use super::progress::compacted_topics;
 use super::progress::{Leg, Offsets, Place, read_from};
-use super::settle::compacted_topics;
 use super::steps::Steps;
 
 /// The partitions of a flow's source, and their copies.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{IsolationLevel, Metadata};
 use strait_failover::Place;
-use strait_failover::operation::{OperationKind, Side, Unsent};
+use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::state_record::Key;
@@ -13,11 +13,8 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::{
-    Leg, Offsets, ends_at, has_topic, losses_in, named, newest_positions, position_at, selection_of,
-};
+use super::progress::{Leg, ends_at, has_topic, losses_in, newest_positions, position_at, selection_of};
 use super::steps::Steps;
-use super::waiting::at_destination;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
 use crate::failover::pair::LEFTOVERS;
@@ -173,30 +170,8 @@ pub(super) async fn mark_leftovers(steps: &Steps, findings: &mut Findings) -> Re
         }
     }
     describe(&back, &found).into_iter().for_each(|warning| findings.note(warning));
-    if steps.asked.options.unsent == Unsent::Replay {
-        note_unreplayed(steps, &back.source, &found, findings)?;
-    }
-    store(steps, &back, &leftovers).await
-}
 
-/// Names the unsent records that stay in these `leftovers`.
-fn note_unreplayed(
-    steps: &Steps,
-    alias: &str,
-    leftovers: &BTreeMap<String, String>,
-    findings: &mut Findings,
-) -> Result<(), NotDone> {
-    let unsent =
-        at_destination(steps, findings)?.into_iter().filter(|one| leftovers.contains_key(&one.topic));
-    let counts =
-        Offsets::from_iter(unsent.map(|one| ((one.topic, one.partition), one.records.cast_signed())));
-    if !counts.is_empty() {
-        findings.note(format!(
-            "the unsent records of deleted topics are not replayed, and exist only at {alias}: {}",
-            named(&counts)
-        ));
-    }
-    Ok(())
+    store(steps, &back, &leftovers).await
 }
 
 /// The topics that the source has lost around a failover, or got again under a new id, and whose copies are no `leftovers`.

@@ -5,16 +5,12 @@ use std::ops::Range;
 use strait_client::IsolationLevel;
 use strait_failover::group_counts::{Counter, GroupCounts};
 use strait_failover::operation::{OperationKind, Side};
-use strait_failover::report::{Findings, GroupMove};
+use strait_failover::report::GroupMove;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, READ_AT_ONCE, read_from};
 use super::steps::Steps;
-use super::waiting::{counted, last_finished};
-
-/// The partitions with unsent records that one gap names.
-const MOST_LISTED: usize = 20;
 
 impl Steps {
     /// The groups as the last failover left them, with their counts. `copied_until` is `None` if the source has lost records.
@@ -23,7 +19,9 @@ impl Steps {
         leg: &Leg,
         copied_until: Option<&Offsets>,
     ) -> Result<Vec<GroupMove>, NotDone> {
-        let last = last_finished(&self.context, &self.id)
+        let last = self
+            .context
+            .last_finished(&self.id)
             .filter(|last| matches!(last.kind, OperationKind::Failover | OperationKind::Reverse));
         let Some(last) = last.and_then(|last| self.context.report_of(&self.id, &last)) else {
             return Ok(Vec::new());
@@ -36,30 +34,6 @@ impl Steps {
             return self.count(leg, copied_until, groups).await;
         }
         Ok(groups)
-    }
-
-    /// A failover returns to a cluster whose unsent records still wait for a decision. The sync has moved groups past them.
-    pub(super) fn note_undecided(&self, findings: &mut Findings) -> Result<(), NotDone> {
-        let opposite = self.configured_flow()?.reversed();
-        let undecided =
-            self.context.control.role(&opposite.id()).unsent_records.filter(|records| *records > 0);
-        if let Some(records) = undecided.filter(|_| !findings.groups.is_empty()) {
-            // The report of the reverse is at the lost cluster, and may never have been written.
-            let unsent = counted(&self.context, &opposite.id());
-            let listed = unsent.iter().take(MOST_LISTED).map(|one| {
-                format!("{}-{} ({} to {})", one.topic, one.partition, one.first_offset, one.last_offset)
-            });
-            let others = (!(1..=MOST_LISTED).contains(&unsent.len()))
-                .then(|| "the offsets in the report of the last reverse".to_owned());
-            findings.note_gap(format!(
-                "{} has {records} records from before the earlier failover that never reached {}, and groups that were up to date continue \
-                 after them; to read them, reset the groups to: {}",
-                opposite.source,
-                opposite.target,
-                Vec::from_iter(listed.chain(others)).join(", ")
-            ));
-        }
-        Ok(())
     }
 
     async fn count(

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_failover::group_round::{Reader, Round};
+use strait_failover::operation::Unsent;
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
@@ -24,7 +25,6 @@ use super::lost_offsets;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Leg, Offsets, Place, listed, named, read_each};
-use super::waiting::at_destination;
 
 use super::rewinds;
 use super::steps::Steps;
@@ -104,9 +104,7 @@ impl Steps {
         let arrived = self.arrived_at(from.other(), &readers).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
-        let unsent = at_destination(self, findings)?;
-        let last_unsent =
-            unsent.iter().map(|one| ((one.topic.clone(), one.partition), one.last_offset)).collect();
+        let last_unsent = translation.aside.last_offsets();
         let (mut round, reads_at_both) =
             (Round::new(last_unsent), from == Side::Source && self.asked.flow_ran && self.was_two_way()?);
         let earlier = indexes_of(&findings.groups);
@@ -175,7 +173,7 @@ impl Steps {
         let counts =
             read_each(to_count, |(place, repeats)| async move { translation.count(&place, &repeats).await })
                 .await?;
-        findings.groups = round.counted(&counts, translation.leaves_unsent_out);
+        findings.groups = round.counted(&counts, self.asked.options.unsent == Unsent::Replay);
         let left = findings.groups.iter().filter(|moved| !moved.is_synced());
         let gaps = Vec::from_iter(left.map(|GroupMove { group, reason, .. }| {
             format!("group {group} was not moved to {}: {reason}", leg.flow.target)

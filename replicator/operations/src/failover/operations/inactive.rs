@@ -6,7 +6,6 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::Inactive;
 
 use super::FailoverOperations;
-use super::waiting::have_equal_offsets;
 use crate::failover::reports::REPORT;
 
 impl FailoverOperations {
@@ -24,8 +23,8 @@ impl FailoverOperations {
         absence.is_opposite_running =
             context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
                 && !self.verifications.audits.left_sides.lacks_way_back(context, flow);
-        absence.unsent_records = context.control.role(&id).unsent_records;
-        absence.keeps_offsets = absence.unsent_records > Some(0) && have_equal_offsets(context, flow);
+        let blocked_by = context.control.role(&flow.reversed().id()).blocked_by;
+        absence.blocked_by = &blocked_by;
         question(&absence)
     }
 

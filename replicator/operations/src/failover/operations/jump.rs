@@ -20,7 +20,6 @@ use super::progress::{
 };
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
-use super::waiting::last_finished;
 use crate::control::Document;
 
 const JUMP: &Document<StoredJump> = &Document::new("operation-jump");
@@ -214,7 +213,7 @@ impl Steps {
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
-        let last = last_finished(&self.context, &flow.reversed().id());
+        let last = self.context.last_finished(&flow.reversed().id());
         let role = self.context.control.role(&flow.reversed().id());
         if !self.asked.flow_ran && role.has_unsent && (last.is_none() || opened.operation.is_empty()) {
             findings.note(format!("Strait could not check whether the earlier failover advanced the offsets far enough, because only {} stores them", flow.source));

@@ -27,8 +27,7 @@ mod deleted_topics;
 mod directives;
 // What a drill adds to an operation.
 mod drill;
-// Unsent records copied to topics of their own.
-mod export;
+
 // What the steps have found, for the report.
 mod findings;
 // The clients of a gateway.
@@ -95,8 +94,8 @@ mod rewinds;
 mod runner;
 // Stopping and starting flows.
 mod running;
-// Dropping, exporting or replaying unsent records.
-mod settle;
+// Unsent records that stay at the standby.
+mod aside;
 // The Schema Registries of both sides.
 mod schemas;
 // The topics that an operation moves.
@@ -121,8 +120,7 @@ mod third_cluster;
 mod translation;
 // Counting unsent records.
 mod unsent;
-// Unsent records at the target.
-mod waiting;
+
 // Who may write.
 mod writes;
 
@@ -140,6 +138,7 @@ use strait_replicator_flow::flow::StoredOffsets;
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tracing::warn;
 
+use super::readiness::Clusters;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
@@ -164,6 +163,7 @@ pub struct FailoverOperations {
     readiness: Evaluations,
     verifications: Verifications,
     source_growth: SourceGrowth,
+    clusters: Clusters,
     wake: Arc<Notify>,
     /// The flows for which this daemon is changing a cluster.
     busy: Arc<Mutex<BTreeSet<String>>>,
@@ -178,7 +178,16 @@ impl FailoverOperations {
         verifications: Verifications,
     ) -> Self {
         let (source_growth, wake, busy, storing) = Default::default();
-        Self { context, readiness, verifications, source_growth, wake, busy, storing }
+        Self {
+            clusters: Clusters::new(context.clone()),
+            context,
+            readiness,
+            verifications,
+            source_growth,
+            wake,
+            busy,
+            storing,
+        }
     }
 
     /// The newest operation of a flow.

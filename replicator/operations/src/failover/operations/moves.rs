@@ -1,8 +1,10 @@
 //! Finds the operation that takes clients to a cluster, and copies back to the other cluster when that one returns. A request may name
 //! the operation itself, and must then pass the same checks.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use strait_client::IsolationLevel;
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::duty::CopyBack;
 use strait_failover::move_choice::{Objection, Origin, Situation};
@@ -13,11 +15,12 @@ use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
 use tracing::info;
 
+use super::aside;
 use super::outcome::NotDone;
 use super::progress::Leg;
+use super::progress::{Offsets, ends_at};
 use super::request::{Chosen, Occasion};
 use super::steps::{LISTING_LIMIT, Steps};
-use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;
 use crate::failover::reports::REPORT;
@@ -94,11 +97,8 @@ impl FailoverOperations {
     ) -> Result<(Origin, Option<String>), OperationError> {
         let accepts_loss = asked.kind == OperationKind::Failover;
         let (origin, record) = self.look_at(inbound, &asked.topics, accepts_loss).await?;
-        let situation = Situation {
-            origin,
-            accepts_loss,
-            ..self.situation(inbound, record.as_ref(), &asked.topics, asked.options.unsent)
-        };
+        let situation =
+            Situation { origin, accepts_loss, ..self.situation(inbound, record.as_ref(), &asked.topics) };
         Ok((origin, situation.objection_to(asked.kind).map(|one| self.explain(one, origin, inbound))))
     }
 
@@ -114,11 +114,8 @@ impl FailoverOperations {
             }
         };
         let (origin, record) = self.look_at(&inbound, &topics, accepts_loss).await?;
-        let situation = Situation {
-            origin,
-            accepts_loss,
-            ..self.situation(&inbound, record.as_ref(), &topics, options.unsent)
-        };
+        let situation =
+            Situation { origin, accepts_loss, ..self.situation(&inbound, record.as_ref(), &topics) };
         let kind = situation.operation_to(&to).ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
@@ -162,7 +159,6 @@ impl FailoverOperations {
         inbound: &Flow,
         record: Option<&'a ActiveRecord>,
         topics: &[String],
-        unsent: Unsent,
     ) -> Situation<'a> {
         let (context, outbound) = (&self.context, inbound.reversed().id());
         let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
@@ -175,9 +171,7 @@ impl FailoverOperations {
             is_at_rest: (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
                 && self.is_copied_back(&inbound.reversed()),
             has_failed_over_topics: leaving.has_unsent && leaving.split().is_some(),
-            undecided_records: role.unsent_records.filter(|_| unsent == Unsent::Ask).and_then(|all| {
-                if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, topics) }
-            }),
+
             ..Situation::default()
         }
     }
@@ -209,7 +203,6 @@ impl FailoverOperations {
             (Objection::CannotCopyBack, _) => format!(
                 "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"
             ),
-            (Objection::Unsent(records), _) => undecided(&self.context, records, inbound),
         }
     }
 
@@ -285,6 +278,9 @@ impl FailoverOperations {
     /// Begins a reverse after that operation. Both clusters must be up.
     pub(super) async fn copy_back(&self, flow: &Flow, last: Operation) -> Result<(), NotDone> {
         let id = flow.id();
+        if self.is_still_blocked(flow).await {
+            return Ok(());
+        }
         let steps = Steps::new(self.context.clone(), &last);
         if let Some(cluster_id) = steps.new_source_id().await? {
             return Err(NotDone::lasting(format!(
@@ -307,7 +303,7 @@ impl FailoverOperations {
                 .await;
         }
         let author = Author { name: "strait".to_owned(), reason: format!("{} has returned", flow.source) };
-        let options = Options { force: false, ..last.options };
+        let options = Options { force: false, unsent: Unsent::default(), ..last.options };
         let asked =
             Asked { kind: OperationKind::Reverse, options, topics: Vec::new(), is_drill: false, author };
         let copied = self.copied_topics(flow).await.map_err(NotDone::not_yet)?;
@@ -327,6 +323,25 @@ impl FailoverOperations {
         Ok(())
     }
 
+    /// Whether all the transactions are still open that keep topics from being copied back to the flow's source.
+    async fn is_still_blocked(&self, flow: &Flow) -> bool {
+        let blocked_by = self.context.control.role(&flow.reversed().id()).blocked_by;
+        if blocked_by.is_empty() || !self.is_copied_back(flow) {
+            return false;
+        }
+        let starts = Offsets::from_iter(
+            blocked_by.into_iter().map(|one| ((one.topic, one.partition), one.start_offset)),
+        );
+        let topics = Vec::from_iter(BTreeSet::from_iter(starts.keys().map(|(topic, _)| topic.clone())));
+        let readable = self.clusters.ask(&flow.source, async |source| {
+            source.refresh(Some(&topics)).await.map_err(|error| error.to_string())?;
+            ends_at(&source, &flow.source, &topics, IsolationLevel::ReadCommitted)
+                .await
+                .map_err(|error| error.reason)
+        });
+        readable.await.map_or(true, |ends| starts.iter().all(|(place, start)| ends.get(place) == Some(start)))
+    }
+
     /// Whether the `last` operation is a failover that has held the running opposite flow of a two-way pair.
     fn holds_opposite_flow(&self, flow: &Flow, last: &Operation) -> bool {
         let control = &self.context.control;
@@ -339,10 +354,14 @@ impl FailoverOperations {
     }
 
     fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {
-        let ids = self.context.control.document_ids(&last.flow, REPORT);
+        let control = &self.context.control;
+        let ids = control.document_ids(&last.flow, REPORT);
         let copy_back = CopyBack {
             attempts: ids.iter().rev().take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count(),
             is_running: self.is_copied_back(flow),
+            is_unfinished: !control.role(&flow.reversed().id()).blocked_by.is_empty()
+                || control.role(&flow.id()).unsent_records > Some(0)
+                    && matches!(aside::stored(&self.context, flow), Ok(None)),
             was_aborted_on_request: self.was_aborted_on_request(last),
         };
         copy_back.is_due(last, unix_ms()) && !self.runs(flow)

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step, Unsent};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
 
 use super::age_limits;
+use super::aside::{self, Topics};
 use super::deleted_topics;
 use super::gateways::GatewaySteps;
 use super::grants::Needs;
@@ -15,7 +16,7 @@ use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-use super::{FailoverOperations, acl_changes, producer_ids, settle, unsent, writes};
+use super::{FailoverOperations, acl_changes, producer_ids, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
@@ -49,15 +50,15 @@ impl Steps {
             Step::AwaitQuietSource | Step::AwaitQuietTarget => self.await_quiet(direction, operation).await,
             Step::CatchUpBack => self.catch_up(direction).await,
             Step::Drain | Step::DrainBack => {
-                let replayed = settle::replay_compacted(self, findings).await?;
+                // The records of compacted topics can be produced only now, and each attempt would read them again.
+                let replay = Box::pin(aside::replay(self, Topics::Compacted, findings));
+                let replayed = self.compacted_replay.get_or_try_init(move || replay).await?.clone();
                 let drained = self.drain_for_clients(direction, findings).await?;
-                Ok(replayed.into_iter().fold(drained, |drained, replayed| replayed.and(drained)))
+                Ok(replayed
+                    .into_iter()
+                    .fold(drained, |drained, found| Done { found, has_changed: false }.and(drained)))
             }
-            Step::CommitGroups => {
-                let done = self.commit_known_groups(findings).await?;
-                self.note_undecided(findings)?;
-                Ok(done)
-            }
+            Step::CommitGroups => self.commit_known_groups(findings).await,
             Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => unchanged(
                 "the final offsets of the groups were committed before the cluster was opened for writes",
             ),
@@ -86,14 +87,11 @@ impl Steps {
                 if operation.kind == OperationKind::Reverse || !operation.reverse_ran {
                     Box::pin(self.check_reverse_keeps_retention(findings)).await?;
                 }
-                unsent::count(self, findings).await
+                Box::pin(unsent::count(self, findings)).await
             }
             Step::SettleUnsent => {
-                // A replay runs a flow towards the active side, which also syncs the configs.
-                if operation.options.unsent == Unsent::Replay {
-                    Box::pin(self.check_retention(findings)).await?;
-                }
-                settle::settle(self, findings).await
+                let replayed = Box::pin(aside::replay(self, Topics::Plain, findings)).await?;
+                unchanged(replayed.as_deref().unwrap_or("no records are produced again in this step"))
             }
         }?;
         let is_last =

@@ -2,10 +2,8 @@
 
 use serde::Serialize;
 use strait_failover::admission::Elsewhere;
-use strait_failover::operation::{Operation, OperationKind, Side, Step};
+use strait_failover::operation::{Operation, OperationKind, Side, Step, Unsent};
 use strait_failover::readiness::Readiness;
-use strait_failover::report::Findings;
-use strait_failover::settlement::Unsettled;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
@@ -19,7 +17,6 @@ use super::deleted_topics;
 use super::request::{Chosen, Occasion, OperationError};
 use super::steps::{LISTING_LIMIT, Steps};
 use super::third_cluster::Surroundings;
-use super::waiting::{Waiting, last_count};
 
 use crate::failover::way_back::with_moved_topics;
 
@@ -55,39 +52,6 @@ pub struct TopicNames {
     pub target: String,
 }
 
-/// Explains what `--unsent` decides, with the counts of the last reverse.
-fn unsent_choices(flow: &Flow, counted: Option<&Findings>) -> Vec<String> {
-    let Flow { source, target, .. } = flow;
-    let Some((found, records)) = counted.and_then(|found| Some((found, found.unsent_records()?))) else {
-        return vec![format!("it is not known how many records exist only at {source}")];
-    };
-    if records == 0 {
-        return Vec::new();
-    }
-    let keeps_offsets = found.unsent.iter().flatten().any(|one| flow.keeps_offsets(&one.topic));
-    let replay = match keeps_offsets {
-        true => format!("with `--unsent replay`, the move is aborted: {}", Unsettled::EqualOffsets),
-        false => format!(
-            "with `--unsent replay`, they are copied to {target}, except for outdated values of compacted topics and the records of \
-             deleted topics. A group that has not read them there returns to the first of them, \
-             and so rereads everything that was written to their partitions at {target}"
-        ),
-    };
-    let rereads = if keeps_offsets { "" } else { ", and reads these again with `--unsent replay`" };
-    let read = found.groups.iter().filter_map(|moved| {
-        let records = moved.read_unsent.filter(|records| *records > 0)?;
-        Some(format!("group {} had read and committed {records} of them{rereads}", moved.group))
-    });
-    let choices = [
-        format!("{records} records exist only at {source}"),
-        replay,
-        format!(
-            "with `--unsent drop` or `export`, a group that has caught up at {target} continues after them and rereads nothing"
-        ),
-    ];
-    choices.into_iter().chain(read).collect()
-}
-
 impl FailoverOperations {
     pub(super) fn estimated_loss(&self, flow: &str) -> String {
         // A flow that is held has measured nothing of what its source has accepted since.
@@ -102,6 +66,27 @@ impl FailoverOperations {
             "{}; the source was last measured {age} s ago, and may have accepted more since",
             loss.describe()
         )
+    }
+
+    /// Says what becomes of the records that are set aside at the source of the `resting` flow, to which clients move.
+    fn warning_of_aside(&self, resting: &Flow, choice: Unsent) -> Option<String> {
+        let (Flow { source, target, .. }, role) = (resting, self.context.control.role(&resting.id()));
+        let amount = match role.unsent_records {
+            _ if !role.has_unsent => return None,
+            Some(0) => return None,
+            Some(records) => format!("{records} records"),
+            None => "an unknown number of records".to_owned(),
+        };
+        Some(match choice {
+            Unsent::Replay => format!(
+                "a failover has left {amount} at {source} only. They are produced again at {target}, except for outdated values of \
+                 compacted topics, so a consumer that reads {source} from before them gets them twice"
+            ),
+            _ => format!(
+                "a failover has left {amount} at {source} only. Groups that have caught up at {target} continue after them; to let \
+                 them read these records, add `--unsent replay`"
+            ),
+        })
     }
 
     /// If the source does not answer, the operation says so itself.
@@ -229,22 +214,13 @@ impl FailoverOperations {
                 )
             }));
         }
-        if asked.kind == OperationKind::Failback && self.context.control.role(flow).has_unsent {
-            warnings.extend(unsent_choices(
-                &known,
-                last_count(&self.context, flow).map(|report| report.findings).as_ref(),
-            ));
-        }
-        if asked.kind == OperationKind::Promote
-            && let Ok(waiting) = Waiting::of(&self.context, &known, &moving)
-        {
-            warnings.extend(unsent_choices(
-                &reverse.flow,
-                Some(&Findings {
-                    unsent: (!waiting.is_incomplete).then_some(waiting.moving),
-                    ..Findings::default()
-                }),
-            ));
+        if matches!(asked.kind, OperationKind::Promote | OperationKind::Failback) {
+            warnings.extend(
+                self.warning_of_aside(
+                    if is_move_back { &known } else { &reverse.flow },
+                    asked.options.unsent,
+                ),
+            );
         }
         if let WayBack::Unfit { reason } = &reverse.way_back {
             warnings.push(format!(

@@ -22,7 +22,6 @@ use super::late_batches::note_anonymous_batches;
 use super::lost_offsets;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
-use super::settle;
 use super::starting::Starting;
 use super::steps::Steps;
 
@@ -33,8 +32,6 @@ struct Chosen {
     starts: Vec<(Place, StoredPosition)>,
     /// Of the others, if they take over a shift that the opposite flow has reported until now.
     shifted: Vec<(Place, StoredPosition)>,
-    /// Where those begin in which the flow has never run, unless it refills them.
-    first_offsets: Offsets,
 }
 
 /// Lets the flow begin where the copy ended, or where its target has to be refilled.
@@ -57,13 +54,8 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         );
         return steps.note_refill_begun(repair.clone()).await;
     }
-    let Chosen { mut starts, shifted, first_offsets } = choose(steps, starting, &home_ends, findings).await?;
-    if resting.has_unsent {
-        settle::record_passed(steps, starting, &first_offsets, findings).await?;
-    }
-    if let Some(repair) = refill {
-        settle::skip_outdated_refill(steps, repair, findings).await?;
-    }
+    let Chosen { mut starts, shifted } = choose(steps, starting, &home_ends, findings).await?;
+
     if !opposite.flow.has_producer_id() {
         note_anonymous_batches(opposite, findings).await?;
         let (id, offsets) =
@@ -198,9 +190,7 @@ async fn choose(
         }
         .replacing(stored)
         .refilling(refill);
-        if stored.is_none() && position.refill().is_empty() {
-            chosen.first_offsets.insert(remote.clone(), start.remote_offset);
-        }
+
         let position = shifted.and_then(|copied| position.with_shifts_of(copied)).unwrap_or(position);
         chosen.starts.push((remote, position));
     }

@@ -10,7 +10,7 @@ use super::outcome::NotDone;
 use super::resumption::pass_returned;
 use super::starting::Starting;
 use super::steps::Steps;
-use super::{deleted_topics, positions, settle};
+use super::{aside, deleted_topics, positions};
 
 /// Prepares the flow of a direction to copy these `topics` of its source. Nobody may write for that flow meanwhile.
 pub(super) async fn prepare(
@@ -25,7 +25,7 @@ pub(super) async fn prepare(
             Preparation::FinishRepair => steps.finish_repair_of(&starting.leg.flow.id(), topics).await?,
             Preparation::ForgetDeletedTopics => deleted_topics::forget_positions(&starting.leg).await?,
             Preparation::SetPositions => positions::set(steps, starting, findings).await?,
-            Preparation::SkipUnsent => settle::skip_unsent(steps, starting, findings).await?,
+            Preparation::SkipUnsent => aside::leave_out(steps, starting, findings).await?,
             Preparation::PassReturned => pass_returned(steps, direction, findings).await?,
             Preparation::PassExpiredJump => positions::pass_expired_jump(steps, starting).await?,
         }

@@ -10,7 +10,7 @@ use strait_failover::repair::{Damage, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::copy::{Loss, StateName};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Start;
 use strait_replicator_flow::flow::Leftovers;
@@ -25,7 +25,6 @@ use super::progress::{
     read_each,
 };
 use super::steps::Steps;
-use super::waiting::counted;
 use crate::control::Document;
 use crate::failover::FailoverContext;
 
@@ -300,7 +299,7 @@ impl Steps {
                 removed.push(Key::Position { flow, source_cluster_id, topic: place.0, partition: place.1 });
                 continue;
             }
-            // With equal offsets nothing is replayed, and the two logs agree as far as the refill has got.
+            // With equal offsets the two logs agree as far as the refill has got.
             let refilled = returned.get(&remote).filter(|_| leg.flow.keeps_offsets(&place.0));
             let position = match refilled {
                 Some(refilled) => StoredPosition {
@@ -342,15 +341,7 @@ impl Steps {
             }
         }
         leg.write_state(written, &removed).await?;
-        // These positions pass the unsent records, also if a failover has left nobody the choice.
-        let unsent = counted(&self.context, &self.id);
-        let mut passed = Vec::from_iter(
-            unsent.into_iter().map(|one| ((one.topic, one.partition), one.first_offset, one.last_offset)),
-        );
-        passed.retain(|(place, ..)| {
-            is_moved(&place.0) && leg.flow.keeps_offsets(&place.0) && repair.damage(place).is_some()
-        });
-        leg.record_losses(StateName::Refused, passed, Loss::accepted).await?;
+
         leg.store_positions(positions).await?;
         match repair.without(is_moved) {
             None => self.context.control.remove_document(&self.id, REPAIR).await.map_err(NotDone::not_yet),

@@ -21,11 +21,8 @@ use super::progress::remote_names;
 use super::retention::Comparison;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-use super::waiting::last_finished;
-use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION, WAITING};
-use crate::failover::FailoverContext;
 use crate::failover::gateway::obstacle_to_move;
 use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
 
@@ -160,8 +157,8 @@ impl Asked {
         Ok(())
     }
 
-    fn explain(&self, refusal: Refusal, flow: &Flow, context: &FailoverContext) -> OperationError {
-        let (Flow { source, target, .. }, reverse) = (flow, flow.reversed().id());
+    fn explain(&self, refusal: Refusal, flow: &Flow) -> OperationError {
+        let (source, reverse) = (&flow.source, flow.reversed().id());
         match refusal {
             Refusal::SecondCluster(Elsewhere { topic, cluster, are_failing_back: true, .. }) => OperationError::Undecided(format!(
                 "a failback is moving the clients of {topic} to {cluster}, so this operation would open a second cluster for that topic; \
@@ -188,11 +185,7 @@ impl Asked {
                 "the flows form a ring that brings {topic} back to {source}, so a reverse flow would be a second path for its records; \
                  take the topic out of the flow that closes the ring first"
             )),
-            Refusal::UnlistedRecords => OperationError::Undecided(format!(
-                "some records exist only at {target}, and the report that lists them is missing or damaged, so Strait cannot drop or \
-                 export them; add `--unsent replay` to copy them"
-            )),
-            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(context, records, flow)),
+
         }
     }
 }
@@ -393,7 +386,8 @@ impl FailoverOperations {
         // It may still be copying only the topics that had moved before the whole flow failed over.
         let awaits_reverse = |forward: &Flow| {
             context.control.role(&forward.id()).is_held
-                && last_finished(context, &forward.id())
+                && context
+                    .last_finished(&forward.id())
                     .is_some_and(|last| last.kind == OperationKind::Failover)
         };
         let is_missing = context.applied_flow(id).is_none()
@@ -456,8 +450,7 @@ impl FailoverOperations {
             .reverse_of(&with_moved_topics(flow.clone()), copied)
             .map_err(OperationError::Target)?;
         let admission = self.admission(flow, &scoped, &reverse, copied).await?;
-        let unsent =
-            admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow, &self.context))?;
+        admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow))?;
         let has_gateways = self.takes_gateway_along(flow, &scoped);
         if let Some(refusal) = obstacle_to_move(flow).filter(|_| has_gateways && !asked.is_emergency()) {
             return Err(OperationError::Undecided(refusal));
@@ -494,7 +487,7 @@ impl FailoverOperations {
             already_returned: scoped.already_returned,
             topics: scoped.topics,
             topic_patterns: asked.topics.clone(),
-            ..Operation::new(&id, asked.kind, Options { unsent, ..asked.options }, now_ms)
+            ..Operation::new(&id, asked.kind, asked.options, now_ms)
         })
     }
 
@@ -530,9 +523,6 @@ impl FailoverOperations {
             admission
                 .elsewhere
                 .extend(closed.into_iter().filter(|one| !scoped.options.force || one.are_leaving));
-            let waiting = Waiting::of(&self.context, flow, &scoped.moving())
-                .map_err(|error| OperationError::Target(error.reason))?;
-            admission.waiting_records = (!waiting.is_incomplete).then(|| waiting.records());
         }
         Ok(admission)
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, json};
 use strait_failover::copy_turn::{RestingFlow, ReverseStop};
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_failover::role::Role;
 use strait_failover::topic_set::TopicSet;
@@ -18,11 +18,11 @@ use strait_replicator_flow::status::Subject;
 use tokio::time::Instant;
 
 use super::age_limits;
+use super::aside;
 use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::{Leg, remote_names};
 use super::steps::Steps;
-use super::waiting::Waiting;
 use super::{positions, preparation};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
@@ -51,7 +51,8 @@ impl Steps {
             // A failover continues even if the rest of this step fails, so the hold comes first.
             let holds = self.asked.all_at_target() == TopicSet::ALL;
             self.change_role(&flow, |role| {
-                (role.is_held, role.has_unsent, role.unsent_records) = (role.is_held || holds, true, None)
+                (role.is_held, role.has_unsent, role.unsent_records) = (role.is_held || holds, true, None);
+                role.blocked_by.clear();
             })
             .await?;
         }
@@ -132,19 +133,8 @@ impl Steps {
             self.release(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
-                let mut resting = RestingFlow {
-                    exists: true,
-                    is_settled: !operation.has_lost_result(Step::SettleUnsent),
-                    has_unsent: self.context.control.role(&self.id).has_unsent
-                        || findings.unsent_records() > Some(0),
-                    ..RestingFlow::default()
-                };
-                if resting.has_unsent && !resting.is_settled {
-                    findings.note_gap(format!(
-                        "{} lost the decision about the unsent records of {}, so they are copied even if you dropped or exported them",
-                        flow.target, flow.source
-                    ));
-                }
+                let has_unsent = self.context.control.role(&self.id).has_unsent;
+                let mut resting = RestingFlow { exists: true, has_unsent, ..RestingFlow::default() };
                 resting.is_inverse = self.reverse_for(&self.flow()?).await?.way_back == WayBack::Inverse;
                 preparation::prepare(self, (Direction::Forward, &operation.moving()), resting, findings)
                     .await?;
@@ -170,24 +160,7 @@ impl Steps {
                 copying => copying?,
             }
         }
-        let has_settled = operation.kind == OperationKind::Failback;
-        let counts = self.context.control.role(&self.id).unsent_records.zip(findings.unsent_records());
-        let remaining = counts
-            .and_then(|(all, settled)| all.checked_sub(settled))
-            .filter(|records| has_settled && *records > 0);
-        if let Some(records) = remaining {
-            findings.note(format!(
-                "{records} records of other topics exist only at {} and still wait for a decision",
-                flow.source
-            ));
-        }
-        self.change_role(&flow, |role| {
-            role.has_unsent &= operation.others_at_target() != TopicSet::NONE;
-            if has_settled {
-                role.unsent_records = remaining;
-            }
-        })
-        .await?;
+        aside::note_others(self, &flow, operation.others_at_target() != TopicSet::NONE).await?;
         Ok(Done { found: format!("{} copies", self.id), has_changed: !operation.flow_ran })
     }
 
@@ -312,7 +285,6 @@ impl Steps {
             shares_repair: self.asked.is_partial() && !self.splits_way_back(),
             is_target_damaged: repair.is_some(),
             must_refill: repair.is_some_and(|repair| !repair.is_refill_begun),
-            ..RestingFlow::default()
         };
         if let Some(existing) = existing {
             let is_current = role.derived == derived
@@ -341,13 +313,9 @@ impl Steps {
         }
         if let Some(findings) = findings {
             age_limits::lift(self, Side::Source, findings).await?;
-            let waiting = Waiting::at(self)?;
-            // Without the list of the waiting records, it is not known how many of them stay behind with other topics.
-            if !(waiting.is_incomplete || self.splits_way_back())
-                || self.asked.all_at_target() == TopicSet::ALL
-            {
-                self.change_role(&reverse.flow, |role| role.settle(&waiting.moving, &waiting.others)).await?;
-            }
+            // The topics that a way back leaves at its source may have records that nobody has counted.
+            let may_have_uncounted = self.splits_way_back() && self.asked.all_at_target() != TopicSet::ALL;
+            aside::note_others(self, &reverse.flow, may_have_uncounted).await?;
         }
         self.end_pause(&reverse.flow).await?;
 
@@ -389,7 +357,7 @@ impl Steps {
     }
 
     /// Holds a flow and waits until nobody writes for it. An owner that no longer renews its lease is locked out.
-    async fn halt(&self, flow: &Flow) -> Result<(), NotDone> {
+    pub(super) async fn halt(&self, flow: &Flow) -> Result<(), NotDone> {
         let id = flow.id();
         let target = self.cluster(if id == self.id { Side::Target } else { Side::Source }).await?;
         self.change_role(flow, |role| role.is_held = true).await?;

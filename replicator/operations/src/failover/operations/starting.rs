@@ -10,7 +10,6 @@ use strait_failover::switch_point::SwitchPoint;
 use super::outcome::NotDone;
 use super::progress::Leg;
 use super::steps::Steps;
-use super::waiting::last_finished;
 
 /// The flow that is about to copy, and what the operation knows about its two clusters.
 pub(super) struct Starting {
@@ -47,7 +46,9 @@ impl Starting {
             Direction::Back => {
                 let was_copying = asked.reverse_ran
                     && asked.kind.leaves() == Side::Target
-                    && last_finished(&steps.context, &steps.id)
+                    && steps
+                        .context
+                        .last_finished(&steps.id)
                         .is_some_and(|last| last.planned_steps().contains(&Step::RunReverse));
                 (steps.switch_point()?, steps.pending_repair()?, BTreeSet::new(), was_copying)
             }

@@ -22,7 +22,7 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
+use super::progress::{Leg, Place, application_topics, remote_set, selection_of};
 use super::seating::Seating;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
@@ -45,14 +45,15 @@ pub(super) struct Steps {
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     /// Set once a planned move has had the ACLs synced for the last time.
     pub(super) last_acl_sync: OnceCell<()>,
+    /// Set once the saved records of compacted topics have been produced again, with what was done.
+    pub(super) compacted_replay: OnceCell<Option<String>>,
     /// Set once the reverse flow has got its positions. Those that it still lacks then are no reason to stop it again.
     pub(super) reverse_prepared: OnceCell<()>,
     /// Where the flow's copy of each remote partition ended when a failover began. A held flow no longer shows that.
     pub(super) copied_before_hold: OnceLock<BTreeMap<Place, Option<i64>>>,
     /// Since when a jump has had only partitions left that take no markers.
     pub(super) jump_stuck_since: Mutex<Option<Instant>>,
-    /// Where an export continues after a failed attempt.
-    pub(super) exported_until: Mutex<Offsets>,
+
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
@@ -72,10 +73,11 @@ impl Steps {
             identified: Default::default(),
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
+            compacted_replay: OnceCell::new(),
             reverse_prepared: OnceCell::new(),
             copied_before_hold: OnceLock::new(),
             jump_stuck_since: Mutex::default(),
-            exported_until: Mutex::default(),
+
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),

@@ -14,6 +14,7 @@ use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use tokio::sync::OnceCell;
 
+use super::aside;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, ends_at, has_topic, read_from, selection_of};
 use super::steps::Steps;
@@ -47,6 +48,7 @@ pub(super) async fn account(
         true => readable_ends(leg, ends).await?,
         false => Offsets::new(),
     };
+    let aside = aside::stored(&steps.context, &leg.flow)?.unwrap_or_default();
     let (mut found, mut ended_refills, returning) = (BTreeMap::new(), Vec::new(), OnceCell::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
@@ -104,7 +106,12 @@ pub(super) async fn account(
             sent.zip(facts.interrupted_refill())
                 .map(|(at, _)| (place.clone(), at.clone().refilling(at.refill().start..at.source_offset))),
         );
-        found.insert(place, facts.stretches(kept_until));
+        let mut stretches = facts.stretches(kept_until);
+        // Records that have been saved are not gone.
+        let saved_until = aside.get(&place).map_or(0, |range| range.unsaved().start);
+        stretches.gone =
+            stretches.gone.map(|gone| gone.start.max(saved_until)..gone.end).filter(|gone| !gone.is_empty());
+        found.insert(place, stretches);
     }
     if let Some(lost) =
         report(steps, leg, StateName::Truncated, &found, |one| one.lost_remotely.clone()).await?

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use strait_client::IsolationLevel;
 use strait_failover::arrival::Arrival;
-use strait_failover::operation::{Direction, Unsent};
+use strait_failover::aside::Aside;
+use strait_failover::operation::Direction;
 use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::copy::StateName;
@@ -18,6 +19,7 @@ use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::{PartitionReader, first_in};
 use tokio::sync::OnceCell;
 
+use super::aside;
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
 use super::progress::{Leg, Place, ends_at, is_other_topic, losses_in, read_each, read_from};
@@ -44,8 +46,8 @@ pub(super) struct Translation {
     opened_at: Option<SwitchPoint>,
     /// The topics at the other side that get records of the side that clients leave through a third cluster.
     second_paths: BTreeSet<String>,
-    /// The move drops or exports the records that a failover has left unsent, so no group has to read them.
-    pub(super) leaves_unsent_out: bool,
+    /// What is set aside at the other side. No group has to read it.
+    pub(super) aside: Aside,
     /// The producers that have brought records of third clusters to the other side. No move leaves those out.
     passing: OnceCell<Arc<BTreeSet<i64>>>,
 }
@@ -53,12 +55,13 @@ pub(super) struct Translation {
 impl Translation {
     pub(super) async fn open(steps: &Steps, direction: Direction) -> Result<Self, NotDone> {
         let is_back = direction == Direction::Back;
-        let out = steps.leg(direction).await?;
+        let (out, opposite) = (steps.leg(direction).await?, steps.leg(direction.opposite()).await?);
         Ok(Self {
             second_paths: second_paths(steps, &out).await?,
             truncated: if is_back { truncated_during_stay(steps, &out).await? } else { BTreeSet::new() },
+            aside: aside::stored(&steps.context, &opposite.flow)?.unwrap_or_default(),
             out,
-            opposite: steps.leg(direction.opposite()).await?,
+            opposite,
             out_map: steps.offset_map(direction).await?,
             opposite_map: steps.offset_map(direction.opposite()).await?,
             switch_point: is_back.then(|| steps.switch_point()).transpose()?,
@@ -66,7 +69,7 @@ impl Translation {
                 .filter(|point| !is_back && point.operation == steps.asked.id),
             repair: steps.pending_repair()?.filter(|_| is_back),
             recreated: if is_back { steps.recreated_topics().await? } else { BTreeSet::new() },
-            leaves_unsent_out: matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
+
             passing: OnceCell::new(),
         })
     }
@@ -215,7 +218,7 @@ impl Translation {
     /// has not copied it, or was stopped before it stored that.
     async fn first_unmapped_original(&self, place: &Place, end: i64) -> Result<Option<i64>, NotDone> {
         let mut reader = self.out.target_reader(place);
-        if self.leaves_unsent_out {
+        if self.aside.get(&self.arrival(place)).is_some() {
             let passing = self
                 .passing
                 .get_or_try_init(async || self.opposite.passing_producers().await.map(Arc::new))

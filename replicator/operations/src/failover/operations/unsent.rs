@@ -5,8 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use strait_client::{ClientError, ConnectionError, IsolationLevel};
+use strait_failover::aside::BlockingTransaction;
 use strait_failover::damage_search::Passage;
-use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, OperationKind, OperationState};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_core::copy::StoredLoss;
@@ -20,7 +21,7 @@ use super::progress::{
     Leg, Offsets, Place, READ_AT_ONCE, has_topic, listed, named, read_each, read_from, starts_at,
 };
 use super::steps::Steps;
-use super::{returned_ranges, settle, stretches, waiting};
+use super::{aside, returned_ranges, stretches};
 
 /// A failover accepts the losses that the ledger had by then. They are marked only now, so that the failover did not have to wait for it.
 async fn accept_known_losses(steps: &Steps, topics: &[String]) -> Result<(), NotDone> {
@@ -42,17 +43,14 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let leg = &steps.leg(Direction::Forward).await?;
     leg.check_nothing_is_hidden().await?;
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
-    let ends = readable_ends(leg, &topics, &producers).await?;
-    let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
-    // The record also changes when single topics return.
-    let departure =
-        steps.context.reported_operations(&steps.id).find(|one| one.kind.leaves() == Side::Source);
-    let stopped_at_ms = departure
-        .and_then(|one| one.ended_at_ms)
-        .into_iter()
-        .chain(record.map(|record| record.since_ms))
-        .min();
-    let late_batches = rule_out_late_batches(leg, stopped_at_ms.unwrap_or(0)).await;
+    let (ends, blocked_by) = readable_ends(leg, &topics, &producers).await?;
+    let blocked = BlockingTransaction::describe(&blocked_by, &leg.flow.source);
+    if let Some(reason) = &blocked
+        && (steps.asked.kind == OperationKind::Failback || hides_copied_records(leg, &blocked_by).await?)
+    {
+        return Err(NotDone::not_yet(reason));
+    }
+    let late_batches = rule_out_late_batches(leg, steps.last_failover_ms(&leg.flow)).await;
     accept_known_losses(steps, &topics).await?;
     let repair = steps.find_damage(leg, findings).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
@@ -83,18 +81,19 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     if !repair.as_ref().is_some_and(|repair| repair.is_rebuilt) {
-        let mut others = waiting::of_other_topics(steps, leg).await?;
-        let uncounted = of_earlier_failovers(steps, leg, &producers).await?;
-        others.retain(|one| {
-            uncounted.iter().all(|other| (&other.topic, other.partition) != (&one.topic, one.partition))
-        });
-        unsent.extend(others.into_iter().chain(uncounted));
+        unsent.extend(of_earlier_failovers(steps, leg, &producers).await?);
     }
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
-    if steps.asked.kind == OperationKind::Failback && settle::leaves_records_out(steps, leg, &unsent).await? {
+    if records > 0 {
         late_batches?;
     }
+    let aside =
+        Box::pin(aside::set_aside(steps, leg, (&positions, repair.as_ref()), &unsent, findings)).await?;
+    steps.change_role(&leg.flow.reversed(), |role| role.blocked_by = blocked_by).await?;
+    findings.note_gaps(
+        blocked.as_ref().map(|reason| format!("some topics are not copied back yet, because {reason}")),
+    );
     findings.groups = steps.groups_since_failover(leg, repair.is_none().then_some(&positions)).await?;
     if steps.asked.kind == OperationKind::Failback {
         // The failback replaces these counts with its own when it moves the groups.
@@ -107,10 +106,17 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     }
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
-    findings.unsent = (repair.is_none() && !has_expired || records > 0).then_some(unsent);
-    if steps.asked.already_moved.is_empty() {
-        steps.change_role(&leg.flow, |role| role.unsent_records = findings.unsent_records()).await?;
-    }
+    findings.unsent =
+        (repair.is_none() && !has_expired && blocked.is_none() || records > 0).then_some(unsent);
+    let known = findings.unsent_records().max(Some(aside.records()).filter(|records| *records > 0));
+    steps
+        .change_role(&leg.flow, |role| {
+            role.has_unsent |= records > 0;
+            if steps.asked.already_moved.is_empty() {
+                role.unsent_records = known;
+            }
+        })
+        .await?;
     steps.check_jump(leg, &steps.switch_point()?, findings);
     note_deselected(steps, leg, &topics, findings).await?;
 
@@ -218,13 +224,24 @@ async fn note_passing_records(
     Ok(())
 }
 
-/// The last stable offsets, once no transaction of an application hides records behind them.
-async fn readable_ends(leg: &Leg, topics: &[String], flows: &BTreeSet<i64>) -> Result<Offsets, NotDone> {
+/// Whether a transaction that is open now was committed when the flow read it. The log has then lost its marker, and what else it has lost
+/// cannot be found before that transaction ends.
+async fn hides_copied_records(leg: &Leg, open: &[BlockingTransaction]) -> Result<bool, NotDone> {
+    let positions = leg.stored_as(|position| position.source_offset).await?;
+    Ok(open.iter().any(|one| positions.get(&(one.topic.clone(), one.partition)) > Some(&one.start_offset)))
+}
+
+/// The last stable offsets, and the transactions of applications that hide records behind them.
+async fn readable_ends(
+    leg: &Leg,
+    topics: &[String],
+    flows: &BTreeSet<i64>,
+) -> Result<(Offsets, Vec<BlockingTransaction>), NotDone> {
     let mut needed = leg.ends(topics, IsolationLevel::ReadUncommitted).await?;
     let readable = leg.ends(topics, IsolationLevel::ReadCommitted).await?;
     needed.retain(|place, end| readable.get(place).is_some_and(|readable| readable < end));
     if needed.is_empty() {
-        return Ok(readable);
+        return Ok((readable, Vec::new()));
     }
     let places = Vec::from_iter(needed.keys().cloned());
     let described = match leg.source.describe_producers(&places).await {
@@ -242,19 +259,13 @@ async fn readable_ends(leg: &Leg, topics: &[String], flows: &BTreeSet<i64>) -> R
     }
     // Kafka stops listing a transaction at its marker, but advances the last stable offset only when that marker is replicated.
     let readable = leg.ends(topics, IsolationLevel::ReadCommitted).await?;
-    let hidden = needed.into_iter().filter_map(|(place, end)| {
-        let offsets = end - readable.get(&place)?;
-        (offsets > 0).then_some((place, offsets))
+    let blocking = needed.into_iter().filter_map(|(place, end)| {
+        let start_offset = *readable.get(&place).filter(|readable| **readable < end)?;
+        let (remote_topic, (topic, partition)) = (leg.remote_topic(&place.0), place);
+        Some(BlockingTransaction { topic, partition, start_offset, remote_topic })
     });
-    let hidden = Offsets::from_iter(hidden);
-    match hidden.is_empty() {
-        true => Ok(readable),
-        false => Err(NotDone::not_yet(format!(
-            "an open transaction at {} blocks the reading of {}; wait for its timeout, or abort it with kafka-transactions.sh",
-            leg.flow.source,
-            named(&hidden)
-        ))),
-    }
+    let blocking = blocking.collect();
+    Ok((readable, blocking))
 }
 
 /// For each partition of the source, the offset after the last record that the target has.

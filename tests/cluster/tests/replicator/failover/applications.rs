@@ -242,7 +242,7 @@ fn a_planned_move_loses_and_repeats_nothing() {
 fn what_a_dead_source_took_along_is_reported_and_returns() {
     let mut shop = Shop::open(Producers::TryBothSides);
     let (at_east, at_west) = (Shop::id(&shop.east), Shop::id(&shop.west));
-    let mut written_again = 0;
+    let (mut written_again, mut replayed) = (0, 0);
     for round in 1..=settings::number("STRAIT_FAILOVERS", 1) {
         shop.wait_at(&at_east);
         let twice_at_west = if round == 1 { BTreeSet::new() } else { shop.compare().twice.swap_remove(1) };
@@ -272,10 +272,13 @@ fn what_a_dead_source_took_along_is_reported_and_returns() {
         }
         written_again += again + copied_and_written_again.len() as u64;
         shop.operate("failback", &json!({ "unsent": "replay" }));
+        replayed += said;
     }
     shop.wait_at(&at_east);
     let outcome = shop.close();
     println!("{outcome}");
     assert!(outcome.lost.is_empty() && outcome.skipped.values().all(BTreeSet::is_empty), "{outcome}");
-    assert!(outcome.twice.iter().all(|twice| twice.len() as u64 <= written_again), "{outcome}");
+    // The source keeps the records that are set aside, and gets their replay too.
+    assert!(outcome.twice[0].len() as u64 <= written_again + replayed, "{outcome}");
+    assert!(outcome.twice[1].len() as u64 <= written_again, "{outcome}");
 }

@@ -157,7 +157,7 @@ fn one_stray_record_among_many_copies_is_a_split_brain() -> Result<()> {
 
 #[test]
 fn what_a_failback_leaves_out_on_request_is_not_accepted_a_second_time() -> Result<()> {
-    for (unsent, reason) in [("replay", "superseded"), ("export", "refused")] {
+    for unsent in ["replay", "export"] {
         let mut pair = Pair::start(Authorizer::None)?;
         admin::configure(&pair.east.kafka, "orders", &[("cleanup.policy", "compact")])?;
         admin::configure(&pair.west.kafka, "east.orders", &[("cleanup.policy", "compact")])?;
@@ -176,7 +176,7 @@ fn what_a_failback_leaves_out_on_request_is_not_accepted_a_second_time() -> Resu
             .wait_answer("/v1/flows/east--west/ledger", |answer| answer["ledger"][0].is_object())?;
         assert_eq!(
             (&ledger["ledger"][0]["reason"], &ledger["ledger"][0]["is_open"]),
-            (&json!(reason), &json!(false))
+            (&json!("refused"), &json!(false))
         );
         wait_protected(&mut pair)?;
     }

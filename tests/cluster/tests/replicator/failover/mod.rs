@@ -4,6 +4,8 @@
 mod applications;
 // Moves that wait for a second person.
 mod approvals;
+// Records that a failover has left unsent.
+mod aside;
 // Loss and replay of reports, counted again.
 mod counts;
 // Each kind of drill, by its command.

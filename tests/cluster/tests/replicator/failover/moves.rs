@@ -107,12 +107,13 @@ fn either_cluster_is_brought_up_to_date_when_it_returns() -> Result<()> {
     pair.east.write("orders", "c", 6, false)?;
     pair.west.kafka.restart()?;
     await_reverse(&mut pair, "west--east")?;
-    refuse(&pair, "west", "2 records exist only at west")?;
     pass(&pair, "west", "--unsent replay")?;
     pair.west.write("east.orders", "d", 2, false)?;
     pass(&pair, "east", "")?;
     await_records(&pair.east, "orders", 24)?;
-    assert_eq!(pair.east.values("orders")?, pair.west.values("east.orders")?);
+    let (at_west, twice) = pair.west.values_and_doubles("east.orders")?;
+    assert_eq!(pair.east.values("orders")?, at_west);
+    assert_eq!(twice, ["unsent0", "unsent1"], "those that are set aside, and their replay");
     Ok(())
 }
 

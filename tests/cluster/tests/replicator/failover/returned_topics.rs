@@ -43,7 +43,7 @@ fn single_topics_return_while_the_others_stay() -> Result<()> {
 }
 
 #[test]
-fn a_single_topic_fails_over_from_the_target_and_its_unsent_records_wait() -> Result<()> {
+fn a_single_topic_fails_over_from_the_target_and_its_unsent_records_are_set_aside() -> Result<()> {
     let mut pair = Pair::start(Authorizer::Strict)?;
     pair.east.admit_application(&["payments"], "billing")?;
     pass(&pair, "west", "")?;
@@ -65,8 +65,7 @@ fn a_single_topic_fails_over_from_the_target_and_its_unsent_records_wait() -> Re
     }
     await_records(&pair.west, "east.orders", 16)?;
     await_records(&pair.east, "payments", 2)?;
-    let (_, printed) = run_move(&pair, "--to west")?;
-    ensure!(printed.contains("2 records exist only at west"), printed);
+    await_records(&pair.east, "orders.unsent", 2)?;
     move_topic(&pair, "west", "orders --unsent replay")?;
     await_records(&pair.east, "orders", 16)
 }

@@ -1,9 +1,10 @@
 //! One cluster of a failover test, and an application that works there.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use rdkafka::Message;
+use rdkafka::message::Headers;
 use rdkafka::producer::BaseRecord;
 use strait_client::{Acl, ClientConfig, Cluster};
 use strait_cluster_tests::access::APPLICATION;
@@ -42,6 +43,8 @@ pub(super) struct Stored {
     pub(super) offset: i64,
     pub(super) key: String,
     pub(super) value: String,
+    /// Strait has written it, to give its key the value of the other side.
+    pub(super) is_repair: bool,
 }
 
 pub(super) struct Site {
@@ -154,18 +157,42 @@ impl Site {
             let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
             reader::every(&self.kafka, topic, |record| {
                 let (key, value) = (text(record.key()), text(record.payload()));
-                records.push(Stored { partition: record.partition(), offset: record.offset(), key, value });
+                let is_repair =
+                    record.headers().is_some_and(|all| all.iter().any(|one| one.key == "strait.repair"));
+                records.push(Stored {
+                    partition: record.partition(),
+                    offset: record.offset(),
+                    key,
+                    value,
+                    is_repair,
+                });
             })?;
         }
         Ok(records)
     }
 
-    /// The values of a topic. A value that is there twice is an error.
+    /// The values that applications have written to a topic. A value that is there twice is an error.
     pub(super) fn values(&self, topic: &str) -> Result<BTreeSet<String>> {
-        let records = self.read(topic)?;
-        let values: BTreeSet<String> = records.iter().map(|record| record.value.clone()).collect();
-        ensure!(values.len() == records.len(), "{topic} has duplicates: {records:?}");
+        let (values, twice) = self.values_and_doubles(topic)?;
+        ensure!(twice.is_empty(), "{topic} has duplicates: {twice:?}");
         Ok(values)
+    }
+
+    /// The same values, and one entry for each repetition, in order.
+    pub(super) fn values_and_doubles(&self, topic: &str) -> Result<(BTreeSet<String>, Vec<String>)> {
+        let mut values = BTreeSet::new();
+        let written = self.read(topic)?.into_iter().filter(|one| !one.is_repair).map(|one| one.value);
+        let mut twice = Vec::from_iter(written.filter(|value| !values.insert(value.clone())));
+        twice.sort();
+        Ok((values, twice))
+    }
+
+    /// What a consumer of a compacted topic ends up with.
+    pub(super) fn last_values(&self, topic: &str) -> Result<BTreeMap<(i32, String), String>> {
+        let records = self.read(topic)?.into_iter();
+        let mut last = BTreeMap::from_iter(records.map(|one| ((one.partition, one.key), one.value)));
+        last.retain(|_, value| !value.is_empty());
+        Ok(last)
     }
 }
 

@@ -155,7 +155,7 @@ impl Search<'_> {
         let Some((oldest_ms, newest_ms)) = times().min().zip(times().max()) else {
             return Ok(self.logs.hidden_from(self.copied).await?.is_none().then_some(first..end));
         };
-        // A replay has put unsent records behind newer ones, which the target has further on.
+        // A replay has put old records behind newer ones, which the target has further on.
         let is_newer =
             source.first_marks(rules, first..end, 1).await?.iter().all(|one| one.time_ms > newest_ms);
         if oldest_ms < self.young_ms || is_newer {

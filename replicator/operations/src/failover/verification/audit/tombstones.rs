@@ -1,23 +1,18 @@
 //! Makes up for missed tombstones: a key that only the copy has gets one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use bytes::Bytes;
-use strait_client::{ProduceOutcome, produce_once};
+
 use strait_failover::verification::REPAIR_HEADER;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
-use strait_wire::batch::{
-    BatchBuilder, ClosedBatch, Compression, DecompressionLimit, Header, Record, Stamp, open,
-};
-use strait_wire::record_data::RecordData;
+use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_wire::batch::{ClosedBatch, DecompressionLimit, Record, Stamp, open};
 
 use super::super::VerifyError;
 use super::super::log::LogError;
+use crate::failover::repair_records;
 
-const BATCH_BYTES: usize = 16 << 10;
-const WRITE_LIMIT: Duration = Duration::from_secs(10);
 /// How often a key that is copied again at the very same moment is put right.
 const MOST_CORRECTIONS: usize = 5;
 
@@ -68,7 +63,7 @@ pub(super) async fn delete_keys(
         if records.is_empty() {
             break;
         }
-        written = written.and(write(target, leader, &records).await);
+        written = written.and(repair_records::write(target, leader, Stamp::NONE, &records).await);
         let read = target.read(leader, next, |record| {
             next = record.offset + 1;
             match record.key.clone().filter(|key| tombstones.contains(key)) {
@@ -86,31 +81,10 @@ pub(super) async fn delete_keys(
         records =
             copies.values().filter(|(_, is_replaced)| *is_replaced).map(|(copy, _)| copy.clone()).collect();
     }
-    written.map(|()| tombstones.len())
-}
-
-/// Nothing is sent twice, because a request that arrives late could delete a newer value.
-async fn write(target: &PartitionReader, leader: &Leader, records: &[Record]) -> Result<(), VerifyError> {
-    let (topic, partition) = (&target.topic, target.partition);
-    let failed = |reason: String| VerifyError::NotRepaired { topic: topic.clone(), partition, reason };
-    let (connection, mut records) =
-        (target.cluster.connection_to(leader.id).await?, records.iter().peekable());
-    while let Some(first) = records.peek() {
-        let mut batch = BatchBuilder::new(Compression::None, first.timestamp);
-        while let Some(record) = records.next_if(|_| batch.size_estimate() < BATCH_BYTES) {
-            let mark = Header { key: Bytes::from_static(REPAIR_HEADER.as_bytes()), value: None };
-            let headers = [&record.headers[..], &[mark]].concat();
-            batch.push(record.timestamp, record.key.as_ref(), record.value.as_ref(), &headers);
-        }
-        let batch = batch.finish(Stamp::NONE, 0).map_err(|error| failed(error.to_string()))?;
-        let data = RecordData::single(batch.bytes().clone());
-        match produce_once(&connection, topic, leader.topic_id, partition, data, WRITE_LIMIT).await {
-            ProduceOutcome::Acked { .. } => {}
-            ProduceOutcome::Refused { code, .. } => return Err(failed(code.to_string())),
-            ProduceOutcome::Ambiguous { error } | ProduceOutcome::NotSent { error } => {
-                return Err(failed(error.to_string()));
-            }
-        }
-    }
-    Ok(())
+    let (topic, partition) = (target.topic.clone(), target.partition);
+    written.map(|()| tombstones.len()).map_err(|error| VerifyError::NotRepaired {
+        topic,
+        partition,
+        reason: error.to_string(),
+    })
 }

@@ -1,6 +1,6 @@
 //! Runs one scenario: clients move to the target, work there, and move back.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -334,18 +334,13 @@ impl Run<'_> {
 
     fn work_at_east_again(&mut self, failback: &Value) -> Result<()> {
         let scenario = self.scenario;
-        let kept = &self.unsent & &self.east.values(ORDERS)?;
+        let kept = &self.unsent & &self.east.values_and_doubles(ORDERS)?.0;
         let lost = &self.unsent - &kept;
         ensure!(
             lost.is_empty() || failback["findings"]["has_source_lost_records"] == true,
             "{lost:?} are lost in silence"
         );
-        // After an aborted replay, fewer records are left to count.
-        let was_aborted = scenario.interruption == Interruption::Abort && scenario.unsent == "replay";
-        ensure!(
-            unsent_in(failback) == kept.len() as u64 || was_aborted,
-            "the source has kept {kept:?}: {failback:#}"
-        );
+        ensure!(unsent_in(failback) == kept.len() as u64, "the source has kept {kept:?}: {failback:#}");
         ensure!(
             scenario.authorizer == Authorizer::None || self.west.is_closed(&self.remote)?,
             "both sides are open"
@@ -359,7 +354,7 @@ impl Run<'_> {
             moved["skipped"] == 0 && (moved["replayed"].is_null() || moved["replayed"] == repeated),
             "{repeated} repeated: {moved}"
         );
-        let found = self.east.values(ORDERS)?;
+        let (found, twice) = self.east.values_and_doubles(ORDERS)?;
         ensure!(
             found == at_east,
             "the source lacks {:?} and has {:?} too many",
@@ -374,24 +369,20 @@ impl Run<'_> {
                 scenario.records == Records::Compacted && ["u0", "stray0"].contains(&value.as_str())
             });
         }
+        ensure!(twice == Vec::from_iter(&kept - &left_out), "the source has {twice:?} twice");
         let at_west = &at_east - &left_out;
         await_values(&self.west, &self.remote, &at_west)?;
         ensure!(self.group.seen.is_superset(&at_west), "the group skipped {:?}", &at_west - &self.group.seen);
-        if scenario.unsent == "export" {
+        if scenario.unsent != "drop" {
             let exported = self.west.read(&format!("{}.unsent", self.remote))?;
             ensure!(
                 exported.into_iter().map(|record| record.value).collect::<Values>() == kept,
                 "not all of {kept:?} are exported"
             );
         }
-        if scenario.records == Records::Compacted && scenario.unsent == "replay" {
-            let last = |site: &Site, topic| {
-                Ok::<_, anyhow::Error>(BTreeMap::from_iter(
-                    site.read(topic)?.into_iter().map(|one| (one.key, one.value)),
-                ))
-            };
+        if scenario.records == Records::Compacted {
             ensure!(
-                last(&self.east, ORDERS)? == last(&self.west, &self.remote)?,
+                self.east.last_values(ORDERS)? == self.west.last_values(&self.remote)?,
                 "a key has different values"
             );
         }
