@@ -19,6 +19,8 @@ pub(crate) enum Symptom {
     MissingRecord,
     /// A copy has a record that its source has lost, or had before it was recreated, likewise.
     SurplusRecord,
+    /// A key has a value at one cluster that a failover has left unsent, and another value at the other cluster.
+    UnsentValueKept,
     /// A remote topic has records of another producer, likewise.
     StrayRecord,
     /// Retention removed a record before it was copied, likewise.

@@ -109,13 +109,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
 }
 
 fn skipped(facts: &Facts) -> Option<Failure> {
-    let mut named = Reports::all(facts).records();
-    named.extend(
-        facts
-            .passed_by_groups
-            .iter()
-            .flat_map(|one| facts.ever_at(&one.log, one.first_offset..=one.last_offset)),
-    );
+    let named = Reports::all(facts).records();
     let has_filter = facts.setup.flows.iter().any(|flow| flow.has_filter);
     let mut readers = facts.readers.iter().filter(|(_, reader)| !reader.may_skip);
     readers.find_map(|(&(group, topic), reader)| {

@@ -256,17 +256,13 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     use Circumstance::*;
     let is_whole =
         facts.topics.values().all(|topic| topic.producers_at == facts.topics[&Topic::Orders].producers_at);
-    let has_anonymous_copies = facts.setup.flow(asked.flow).is_none()
-        && facts.setup.flow(asked.flow.reversed()).is_some_and(|flow| flow.is_anonymous());
+
     let is_due = facts.status.of(asked.flow).any(|flow| match asked.operation {
         Operation::Promote => {
             flow.inactive.is_none() && facts.topics[&Topic::Orders].producers_at == asked.flow.source
         }
         Operation::Reverse => flow.next_operation() == Some((Operation::Reverse, asked.flow)),
-        Operation::Failback => {
-            flow.is_failed_over()
-                && !(asked.unsent == Some(Unsent::Replay) && (facts.has(SameOffsets) || has_anonymous_copies))
-        }
+        Operation::Failback => flow.is_failed_over(),
         Operation::Failover => false,
     });
     let is_just_recreated = facts.has(DeletedTopic)

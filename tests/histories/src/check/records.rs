@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::reports::Reports;
 use super::routes::{Route, routes};
-use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
+use super::{
+    Circumstance, Facts, Failure, Fate, Log, LogId, Named, RecordId, Symptom, Written, written_name,
+};
 use crate::history::{Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes can explain.
@@ -34,7 +36,48 @@ fn differences(
     route: &Route<'_>,
     reports: &Reports<'_>,
 ) -> impl Iterator<Item = Failure> + use<> {
-    [lacking(facts, route, reports), surplus(facts, route, reports)].into_iter().flatten()
+    [lacking(facts, route, reports), surplus(facts, route, reports), unsent_value(facts, route)]
+        .into_iter()
+        .flatten()
+}
+
+/// A key whose last value at one end of the route was never sent has the same value at the other end.
+fn unsent_value(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
+    let ends = [&route.from, &route.to];
+    // Such a pair sets nothing aside, and copies the values when its flow runs again.
+    let is_two_way = |named: &Named| facts.setup.is_two_way(named.flow) && route.from.name != route.to.name;
+    let counted = facts.named.iter().filter(|named| {
+        named.reason.is_none()
+            && !is_two_way(named)
+            && named.log.is_of(Topic::Prices)
+            && ends.contains(&&named.log)
+            && named.flow.has(route.from.site)
+            && named.flow.has(route.to.site)
+    });
+    let is_reported = |log: &LogId| {
+        let keys = format!("keys of {}-{} at {} keep unsent values", log.name, log.partition, log.site);
+        facts.notes.iter().any(|note| note.starts_with(&keys))
+    };
+    let values = [facts.logs.get(&route.from)?, facts.logs.get(&route.to)?].map(|log| {
+        let mut last = last_by_key(facts, Some(log));
+        last.retain(|_, id| !facts.records[*id].is_tombstone);
+        last
+    });
+    counted.filter(|named| !is_reported(&named.log)).find_map(|named| {
+        let (here, there) = if named.log == route.from { (0, 1) } else { (1, 0) };
+        let id = facts.ever_at(&named.log, named.first_offset..=named.last_offset).find(|id| {
+            let record = &facts.records[*id];
+            let is_last = |end: usize| values[end].get(&record.key) == Some(id);
+            record.log == named.log && is_last(here) && !is_last(there) && !is_filtered(facts, route, record)
+        })?;
+        let detail = format!(
+            "{} ends with the unsent {}, but {} does not",
+            named.log,
+            facts.describe(id),
+            ends[there]
+        );
+        Some(Failure::new(Symptom::UnsentValueKept, detail))
+    })
 }
 
 fn wrong_contents(facts: &Facts, id: &LogId, reports: &Reports<'_>) -> impl Iterator<Item = Failure> + use<> {
@@ -72,7 +115,7 @@ fn surplus(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Option<Fa
             let record = &facts.records[*id];
             let is_replaced =
                 at_source.get(&record.key) > Some(id) || was_deleted_later(facts, &route.from, *id);
-            values[&record.key] == *id && !record.is_tombstone && !is_replaced
+            values.get(&record.key) == Some(id) && !record.is_tombstone && !is_replaced
         });
     }
     let first = facts.describe(*candidates.first()?);
@@ -102,7 +145,11 @@ fn uncommitted_copy(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
 
 /// For each key, the last record of a compacted log.
 fn last_by_key(facts: &Facts, log: Option<&Log>) -> BTreeMap<u8, RecordId> {
-    log.into_iter().flat_map(Log::records).map(|id| (facts.records[id].key, id)).collect()
+    let Some(log) = log else { return BTreeMap::new() };
+    let written = log.entries.iter().filter_map(|entry| Some((facts.records[entry.record?].key, *entry)));
+    let mut all = Vec::from_iter(written.chain(log.corrections.iter().copied()));
+    all.sort_by_key(|(_, entry)| entry.offset);
+    BTreeMap::from_iter(all).into_iter().filter_map(|(key, entry)| Some((key, entry.record?))).collect()
 }
 
 /// The records that the route has yet to bring.
@@ -244,7 +291,9 @@ fn false_loss(facts: &Facts) -> Option<Failure> {
 /// Whether the operator has asked for this record again, or has chosen a delivery that repeats records on the way to this log.
 fn is_repeat_requested(facts: &Facts, log: &LogId, record: &Written) -> bool {
     let mut behind = facts.anonymous_flows.iter().map(|flow| facts.setup.sites_behind(*flow));
-    record.may_repeat || *log != record.log && behind.any(|sites| sites.contains(&log.site))
+    record.may_repeat
+        || record.replayed_at.is_some_and(|site| site != log.site)
+        || *log != record.log && behind.any(|sites| sites.contains(&log.site))
 }
 
 /// The records that a cluster on the way to this log has deleted, and then got again. A faithful copy has them twice.
@@ -358,6 +407,9 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Opt
             *last.get(&record.key).filter(|older| facts.records[**older].age_rank() < record.age_rank())?;
         // If its own cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
         let is_withdrawn = record.lost_at.contains(&record.log.site) && reports.name(newer);
+        // A value that was never sent is taken back in the same way.
+        let is_withdrawn = is_withdrawn
+            || reports.name(newer) && log.corrections.iter().any(|(_, entry)| entry.record == Some(older));
         let is_lost = record.destroyed_at.contains(&id.site) && log.records().all(|present| present != newer);
         let is_right = is_lost
             || is_withdrawn

@@ -10,6 +10,9 @@ use strum::VariantArray;
 
 use super::*;
 
+/// What an operator does with unsent records.
+const CHOICES: &[Unsent] = &[Unsent::Export, Unsent::Replay];
+
 /// The seeds from this one on are drawn here.
 pub(super) const FIRST_SEED: u64 = 1_000_000;
 /// From this seed on, single topics move too, and a cluster can be rebuilt before clients have left it.
@@ -31,7 +34,7 @@ struct Operator {
     is_extended: bool,
     /// The topics whose clients work at the other cluster.
     elsewhere: BTreeSet<Topic>,
-    choices: &'static [Unsent],
+
     steps: Vec<Step>,
 }
 
@@ -48,15 +51,13 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
             setup.sites().into_iter().map(|site| (site, pick(&mut random, &dialects))).collect();
     }
     let (flow, runbooks) = (&setup.flows[0], random.usize(3..=5));
-    let choices: &[Unsent] =
-        if flow.keeps_offsets() { &[Unsent::Drop] } else { &[Unsent::Drop, Unsent::Replay] };
+
     let mut operator = Operator {
         random,
         flow: flow.pair,
         has_moved: false,
         is_extended: seed >= FIRST_EXTENDED_SEED && !has_schemas,
         elsewhere: BTreeSet::new(),
-        choices,
         steps: vec![Step::Wait { seconds: 3 }],
     };
     if has_schemas {
@@ -124,7 +125,7 @@ impl Operator {
     }
 
     fn run_move(&mut self, operation: Operation, flow: Pair) {
-        let unsent = (operation == Operation::Failback).then(|| pick(&mut self.random, self.choices));
+        let unsent = (operation == Operation::Failback).then(|| pick(&mut self.random, CHOICES));
         self.steps.push(Step::Operator(Command::Move(Move {
             unsent,
             names_cluster: true,
@@ -143,7 +144,7 @@ impl Operator {
                 self.flow
             }
         };
-        let unsent = Some(pick(&mut self.random, self.choices));
+        let unsent = Some(pick(&mut self.random, CHOICES));
         self.steps.push(Step::Operator(Command::Move(Move {
             only: Some(topic),
             unsent,

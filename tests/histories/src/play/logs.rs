@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, TopicPartition};
+use strait_wire::batch::Record;
 use strait_wire::batch::{self, ClosedBatch, Compression, ControlKind, DecompressionLimit};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
@@ -20,6 +21,7 @@ const FETCH_BYTES: i32 = 8 << 20;
 const MOST_RECORDS: usize = 200_000;
 /// Topics may be created, deleted and cleaned during a read.
 const ATTEMPTS: u32 = 100;
+const CORRECTION_HEADER: &str = "strait.repair";
 const STATE_TOPIC: &str = "__strait_state";
 const HOLE_KEY: &[u8] = b"\xc0\xc0\xc0\xc0\xc0strait.hole";
 
@@ -132,6 +134,19 @@ impl Reading {
         for record in records.iter().filter(|record| record.offset >= from) {
             if let Some(&[0, id @ ..]) = record.value.as_ref().and_then(|value| value.first_chunk::<5>()) {
                 self.log.schema_ids.insert(record.offset, i32::from_be_bytes(id).into());
+            }
+        }
+        let is_correction =
+            |record: &mut Record| record.headers.iter().any(|header| header.key == CORRECTION_HEADER);
+        for record in records.extract_if(.., is_correction).filter(|record| record.offset >= from) {
+            let key = record
+                .key
+                .as_ref()
+                .and_then(|key| str::from_utf8(key).ok()?.strip_prefix("key-")?.parse().ok());
+            let entry = Entry { offset: record.offset, record: record_id(&record.headers) };
+            match key.filter(|_| entry.record.is_some() || record.value.is_none()) {
+                Some(key) => self.log.corrections.push((key, entry)),
+                None => self.log.entries.push(entry),
             }
         }
         let entries = records

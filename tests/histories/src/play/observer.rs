@@ -14,6 +14,7 @@ use crate::check::{
     ActiveSide, Circumstance, Facts, Failure, FlowStatus, Ledger, LogId, Loss, Named, PartitionStatus,
     Protection, Readiness, Report, Symptom, carries, has_target_offsets, third_cluster, written_name,
 };
+use crate::history::Unsent;
 use crate::history::{
     Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
 };
@@ -28,6 +29,8 @@ struct RunningMove {
     id: String,
     /// The cluster outside the operation's pair at which clients were working when it began.
     third_cluster: Option<Site>,
+    /// The ledgers' entries when it began. Unsent records that an earlier move has entered there are not replayed.
+    ledgers: Vec<Named>,
 }
 
 pub(super) struct Observer {
@@ -94,13 +97,17 @@ impl Observer {
             .running
             .take_if(is_of_other_pair)
             .or(self.earlier.take().and_then(|mut one| is_of_other_pair(&mut one).then_some(one)));
-        self.running = Some(RunningMove { asked, id, third_cluster: third_cluster(facts, asked) });
+        let ledgers = facts.named.iter().filter(|named| named.reason.is_some()).cloned().collect();
+        self.running = Some(RunningMove { asked, id, third_cluster: third_cluster(facts, asked), ledgers });
         (self.last_report, self.unconfirmed) = (None, None);
         facts.moved.extend(
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
         );
         facts.circumstances.insert(Circumstance::Move);
         facts.have_daemons_forgotten_moves = false;
+        if asked.unsent == Some(Unsent::Replay) {
+            facts.ask_for_replay(asked);
+        }
         if asked.operation == Operation::Failover {
             facts.circumstances.insert(Circumstance::Failover);
             // The records that the source has accepted until now count as unsent.
@@ -224,9 +231,7 @@ impl Observer {
         let facts = &mut *facts.borrow_mut();
         facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
-        facts
-            .passed_by_groups
-            .extend(report.findings.gaps.iter().flat_map(|gap| passed_by_groups(flow.reversed(), gap)));
+
         if let Some(last_look) = report.operation.last_look_at_groups() {
             facts.forget_unseen_offsets(last_look);
         }
@@ -240,11 +245,25 @@ impl Observer {
             && report.operation.options.unsent.as_deref() == Some("replay")
             && running.asked.only.is_none()
         {
-            facts.named.retain(|named| named.flow != flow || named.reason.is_some());
+            let was_left_out = |named: &Named| {
+                running
+                    .ledgers
+                    .iter()
+                    .any(|entry| entry.log == named.log && entry.first_offset == named.first_offset)
+            };
+            // A move replays only what its destination has.
+            facts.named.retain(|named| {
+                named.flow != flow
+                    || named.reason.is_some()
+                    || named.log.site != running.asked.destination()
+                    || was_left_out(named)
+            });
         }
         if is_done {
             self.awaiting_reverse.retain(|other| ![flow, flow.reversed()].contains(other));
-            self.awaiting_reverse.extend((running.asked.operation == Operation::Failover).then_some(flow));
+            let is_followed =
+                running.asked.operation == Operation::Failover || is_blocked(&report.findings.gaps);
+            self.awaiting_reverse.extend(is_followed.then_some(flow));
         }
         // A move to the cluster with the stray records makes them part of the active log, so the next stay begins without any.
         let has_settled =
@@ -263,16 +282,22 @@ impl Observer {
     }
 }
 
-/// Takes in what a report names, if it is that of a finished reverse of the flow. Returns whether it is.
+/// Takes in what a report names, if it is that of a finished reverse of the flow. Returns whether it is the last one, which it is not if an
+/// open transaction has kept it from counting a topic.
 fn note_reverse(facts: &mut Facts, flow: Pair, Report { operation, findings, .. }: Report) -> bool {
     let is_reverse = operation.kind == Operation::Reverse
         && operation.flow == flow.to_string()
         && operation.state == "done";
+    let is_last = is_reverse && !is_blocked(&findings.gaps);
     if is_reverse {
         facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
     }
-    is_reverse
+    is_last
+}
+
+fn is_blocked(gaps: &[String]) -> bool {
+    gaps.iter().any(|gap| gap.starts_with("some topics are not copied back yet"))
 }
 
 fn named(flow: Pair, loss: &Loss) -> Named {
@@ -280,23 +305,6 @@ fn named(flow: Pair, loss: &Loss) -> Named {
     // A range that ends before it begins has an end that Strait does not know.
     let last_offset = if loss.last_offset < 0 { i64::MAX } else { loss.last_offset };
     Named { flow, log, first_offset: loss.first_offset, last_offset, reason: loss.reason.clone() }
-}
-
-/// The offsets to which a gap tells people to reset their groups.
-fn passed_by_groups(flow: Pair, gap: &str) -> impl Iterator<Item = Named> {
-    let list = gap.split_once("reset the groups to: ").map_or("", |(_, list)| list);
-    list.split(", ").filter_map(move |entry| {
-        let (partition, offsets) = entry.strip_suffix(')')?.split_once(" (")?;
-        let ((name, partition), (first, last)) = (partition.rsplit_once('-')?, offsets.split_once(" to ")?);
-        let log = LogId { site: flow.source, name: name.to_owned(), partition: partition.parse().ok()? };
-        Some(Named {
-            flow,
-            log,
-            first_offset: first.parse().ok()?,
-            last_offset: last.parse().ok()?,
-            reason: None,
-        })
-    })
 }
 
 pub(super) async fn read_cluster(world: &World, facts: &RefCell<Facts>, site: Site) -> Result<()> {

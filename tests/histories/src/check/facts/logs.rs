@@ -42,6 +42,8 @@ pub(crate) struct Log {
     pub(crate) entries: Vec<Entry>,
     /// The records of aborted and open transactions.
     pub(crate) uncommitted: Vec<Entry>,
+    /// The records with which Strait has corrected keys, each with its key. One without an application's record deletes the key.
+    pub(crate) corrections: Vec<(u8, Entry)>,
     /// Applications never compress.
     pub(crate) has_compressed_records: bool,
     /// By offset.
@@ -91,6 +93,8 @@ pub(crate) struct Written {
     pub(crate) was_measurable: bool,
     /// An operator has asked for it to be copied again.
     pub(crate) may_repeat: bool,
+    /// An operator has asked for it to be produced again at this cluster, which lacked it.
+    pub(crate) replayed_at: Option<Site>,
     /// The clusters at which nobody wants it, or which have lost it while they were active.
     pub(crate) not_expected_at: BTreeSet<Site>,
     /// The clusters that had it when their log was deleted on purpose.
@@ -123,6 +127,7 @@ impl Written {
             excuses,
             may_vanish,
             may_repeat,
+            replayed_at: None,
             not_expected_at,
             deleted_at: BTreeSet::new(),
             destroyed_at: BTreeSet::new(),

@@ -22,6 +22,7 @@ pub(crate) use self::status::Named;
 use self::status::Status;
 use super::schemas::SchemaFacts;
 use super::{Circumstance, Excuse, Failure, Symptom};
+use crate::history::Move;
 use crate::history::{Authorizer, Group, Pair, Setup, Site, Topic, User};
 
 #[derive(Clone, Debug)]
@@ -77,8 +78,6 @@ pub(crate) struct Facts {
     pub(in crate::check) refused_until: BTreeMap<LogId, i64>,
     /// Since when each log has been wrong in each way, while nothing kept Strait from noticing.
     pub(in crate::check) wrong_since: BTreeMap<(LogId, Symptom), Duration>,
-    /// The offsets of which a report has said that groups continue after them. They must still be copied.
-    pub(crate) passed_by_groups: BTreeSet<Named>,
     /// The groups that a running move has sent on before their offsets, each with its `known_since` or `resumed_at`. The report decides whether
     /// the move could know of them.
     pub(crate) early_starts: Vec<(Option<SystemTime>, Failure)>,
@@ -181,7 +180,7 @@ impl Facts {
             refused_until: BTreeMap::new(),
             wrong_since: BTreeMap::new(),
             excuses: BTreeSet::new(),
-            passed_by_groups: BTreeSet::new(),
+
             damaged: BTreeSet::new(),
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
@@ -415,6 +414,20 @@ impl Facts {
             .iter_mut()
             .filter(|record| topic.is_none_or(|topic| topic == record.topic))
             .for_each(change);
+    }
+
+    /// The operator wants the records that only the destination has to be produced again at the cluster that clients leave.
+    pub(crate) fn ask_for_replay(&mut self, asked: Move) {
+        let (home, copied) = (asked.destination(), self.ever_copied());
+        for (id, record) in self.records.iter_mut().enumerate() {
+            if record.log.site == home
+                && !copied.contains(&id)
+                && asked.only.is_none_or(|only| only == record.topic)
+            {
+                record.replayed_at =
+                    Some(if asked.flow.source == home { asked.flow.target } else { asked.flow.source });
+            }
+        }
     }
 
     /// Whether the status of a flow lists every partition of its source topic.

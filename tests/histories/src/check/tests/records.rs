@@ -251,3 +251,28 @@ fn an_erased_record_may_stay_at_the_standby_but_not_return_with_a_move() {
     move_clients(&mut facts, Topic::Orders);
     assert_eq!(symptoms(&facts), [Symptom::ErasedRecordReturned]);
 }
+
+#[test]
+fn a_key_must_not_keep_a_value_that_was_never_sent() {
+    for (correction, expected) in [(None, &[Symptom::UnsentValueKept][..]), (Some(1), &[])] {
+        let mut facts = copied(Topic::Prices, &[0, 1]);
+        move_clients(&mut facts, Topic::Prices);
+        let log = log_id(East, Topic::Prices);
+        let corrections = &mut facts.logs.get_mut(&log).unwrap().corrections;
+        corrections.extend(correction.map(|id| (0, Entry { offset: 3, record: Some(id) })));
+        facts.named.insert(Named { flow: FLOW, log, first_offset: 2, last_offset: 2, reason: None });
+        assert_eq!(symptoms(&facts), expected, "{correction:?}");
+    }
+}
+
+#[test]
+fn a_replay_may_repeat_a_record_only_where_it_was_first_written() {
+    let twice: &[RecordId] = &[0, 1, 2, 2];
+    for (east, west, expected) in [(twice, ALL, &[][..]), (twice, twice, &[Symptom::DoubledRecord])] {
+        let mut facts = healthy(Topic::Orders);
+        facts.records[2].replayed_at = Some(West);
+        set_log(&mut facts, East, 0, east);
+        set_log(&mut facts, West, 0, west);
+        assert_eq!(symptoms(&facts), expected, "{east:?} and {west:?}");
+    }
+}
