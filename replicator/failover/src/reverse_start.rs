@@ -31,6 +31,8 @@ pub struct PartitionFacts {
     pub is_home_recreated: bool,
     /// The topic at home is no longer the one that clients had moved to, so `returned` refers to records that are gone.
     pub is_home_replaced: bool,
+    /// Home has no such partition, so the two logs have no record in common.
+    pub is_home_missing: bool,
     /// An earlier attempt has begun to refill home.
     pub is_refilling: bool,
     /// A user can have the reverse flow copy a topic again, because that flow is a configured one.
@@ -99,6 +101,10 @@ impl PartitionFacts {
                 refills: true,
                 repeated,
             });
+        }
+        // The flow then finds its target empty, and copies the whole history, whatever its origin.
+        if self.is_home_missing && self.returned.is_none() && !self.begins_at_latest {
+            return None;
         }
         if self.is_recreated {
             // A flow that has a position notices the new topic itself.
@@ -206,6 +212,8 @@ mod tests {
             ..moved
         };
         let cases = [
+            (PartitionFacts { is_home_missing: true, home_end: 0, ..moved }, None),
+            (PartitionFacts { is_home_missing: true, home_end: 0, ..equal }, None),
             (recreated, at(20)),
             (PartitionFacts { may_have_unsent: true, ..recreated }, at(8)),
             (PartitionFacts { is_home_recreated: false, ..recreated }, None),

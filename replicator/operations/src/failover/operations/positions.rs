@@ -153,6 +153,7 @@ async fn choose(
         facts.is_recreated = opened_id.map_or(is_discarded, |id| *id != topic.id.to_string());
         facts.is_home_recreated = recreated.contains(place);
         facts.is_home_replaced = starting.replaced.contains(&place.0);
+        facts.is_home_missing = !home_ends.contains_key(place);
         facts.home_end = home_ends.get(place).copied().unwrap_or(0);
         facts.remote_start = remote_starts.get(&remote).copied();
         facts.has_refilled = is_new_cluster || stored.is_some_and(|known| known.refill().end > 0);
