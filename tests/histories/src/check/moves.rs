@@ -7,10 +7,10 @@ use super::answers::PartitionAccount;
 use super::excuses::SHORT_JUMP;
 use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_before_copy};
 use super::reports::Reports;
-use super::routes::routes;
+use super::routes::{carries, routes};
 use super::verdict::{are_logs_right, check_destination};
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
-use crate::history::{Group, Move, Operation, Topic, Unsent};
+use crate::history::{Group, Move, Naming, Operation, Topic};
 
 /// After this long without a disturbance, a planned move has no reason to fail.
 const READY_TIME: Duration = Duration::from_secs(20);
@@ -19,6 +19,8 @@ const READY_TIME: Duration = Duration::from_secs(20);
 pub(crate) struct BeforeMove {
     asked: Move,
     should_pass: bool,
+    /// What a refusal has to say, if the move could not be exact.
+    inexact: Option<&'static str>,
     /// Both clusters are up to date, so `strait move --topics` has to work in either direction.
     should_take_topics: bool,
     is_one_way: bool,
@@ -66,6 +68,7 @@ impl BeforeMove {
             asked,
             stopped: stopped.map(|(_, one)| (one.topic.clone(), one.partition)).collect(),
             should_pass: should_pass(facts, asked),
+            inexact: inexact(facts, asked),
             is_one_way: !facts.has(Circumstance::TwoWay) && !facts.has(Circumstance::Edit),
             has_unmapped_group: stands_before_copy(facts, asked.destination()),
             has_rehearsed_in_outage: facts
@@ -89,7 +92,8 @@ impl BeforeMove {
             && (interruptions.iter().any(|cause| reason.contains(cause))
                 || self.has_rehearsed_in_outage && reason.contains("did not pass: readiness: "))
             && !reason.contains("same_offsets: ");
-        let is_true = self.has_unmapped_group && reason.contains("is not ready: groups: ")
+        let is_true = self.inexact.is_some_and(|words| reason.contains(words))
+            || self.has_unmapped_group && reason.contains("is not ready: groups: ")
             || self.has_nothing_to_copy && reason.contains("finds none of its topics");
         (self.should_pass && !is_advised && !is_true
             || self.is_one_way && reason.contains("you have configured the reverse flow")
@@ -116,6 +120,12 @@ impl BeforeMove {
         let is_done = report.operation.state == "done";
         let is_planned = matches!(self.asked.operation, Operation::Promote | Operation::Failback);
         let figures = [
+            self.inexact.filter(|_| has_passed).map(|words| {
+                Failure::new(
+                    Symptom::WronglyPassed,
+                    format!("the {} passed instead of being refused with `{words}`", self.asked.operation),
+                )
+            }),
             gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
             (has_passed && is_planned).then(|| check_destination(facts, self.asked)).flatten(),
             self.unsent_count(facts, report),
@@ -250,6 +260,24 @@ impl BeforeMove {
             })
         })
     }
+}
+
+/// The words with which Strait has to refuse a planned move that could not be exact.
+fn inexact(facts: &Facts, asked: Move) -> Option<&'static str> {
+    let flow = facts.setup.flow(asked.flow).filter(|_| asked.operation == Operation::Promote)?;
+    let origin = asked.flow.source;
+    let has_guests = facts.arrived_by.get(&origin).is_some_and(|inbound| {
+        !facts.setup.is_two_way(*inbound)
+            && inbound.source != asked.flow.target
+            && facts.topics.iter().any(|(topic, state)| {
+                state.producers_at == origin
+                    && asked.only.is_none_or(|only| only == *topic)
+                    && carries(facts, asked.flow, *topic)
+            })
+    });
+    // A regular expression may leave a name as it is, so Strait gives such a flow a producer id.
+    let is_anonymous = flow.is_anonymous() && flow.naming != Naming::Regex;
+    has_guests.then_some("onward to a third cluster").or(is_anonymous.then_some("delivery=exactly_once"))
 }
 
 fn should_pass(facts: &Facts, asked: Move) -> bool {
