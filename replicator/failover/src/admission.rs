@@ -1,7 +1,7 @@
 //! What keeps an operation from beginning although it is its [turn](crate::turn).
 
 use crate::operation::{Direction, Operation, OperationKind, Side};
-use crate::third_cluster::{Link, LinkKind, towards_clients};
+use crate::third_cluster::{Link, LinkKind, from_home, towards_clients};
 use crate::way_back::WayBack;
 
 /// The clients of a topic work at a third cluster, or beyond it.
@@ -19,10 +19,12 @@ pub struct Elsewhere {
     pub are_arriving: bool,
     /// An operation of any kind is still taking them there.
     pub are_leaving: bool,
+    /// They work at the origin after all, but have moved there from that cluster, which only the origin copies back to.
+    pub have_come: bool,
 }
 
 impl Elsewhere {
-    /// `None` if the clients of the topic work at the origin of a move to `destination`, and no other pair is moving them.
+    /// `None` if the clients of the topic work at the origin of a move to `destination`, and no other pair has moved or is moving them.
     pub fn of(topic: &str, links: &[Link<'_>], destination: &str) -> Option<Self> {
         let at = |link: &Link<'_>| Self {
             topic: topic.to_owned(),
@@ -35,9 +37,10 @@ impl Elsewhere {
             are_leaving: link.departing_by.is_some(),
             ..at(&link)
         });
-        away.or_else(|| {
-            links.iter().find(|link| link.is_arriving).map(|link| Self { are_arriving: true, ..at(link) })
-        })
+        let arriving =
+            || links.iter().find(|link| link.is_arriving).map(|link| Self { are_arriving: true, ..at(link) });
+        let come = || from_home(links, destination).map(|link| Self { have_come: true, ..at(&link) });
+        away.or_else(arriving).or_else(come)
     }
 }
 
@@ -54,6 +57,10 @@ pub struct Admission {
 
     /// In a move of single topics: one of them that the clients of a gateway use.
     pub gateway_topic: Option<String>,
+    /// The flow's copies have no producer id, so nobody can tell them from the records of applications.
+    pub copies_anonymously: bool,
+    /// A topic of moved clients that has another remote name now, and the name under which they work.
+    pub renamed: Option<(String, String)>,
 }
 
 /// Why an operation does not begin.
@@ -74,11 +81,30 @@ pub enum Refusal {
     Ring {
         topic: String,
     },
+    /// The clients of this topic have not returned to the cluster `home`.
+    Onward {
+        topic: String,
+        home: String,
+    },
+    AnonymousCopies,
+    /// The clients of this topic work under a name that the flow no longer gives it.
+    Renamed {
+        topic: String,
+        remote_topic: String,
+    },
 }
 
 impl Admission {
     pub fn new(way_back: WayBack, derives_way_back: bool) -> Self {
-        Self { elsewhere: Vec::new(), way_back, derives_way_back, circling_topic: None, gateway_topic: None }
+        Self {
+            elsewhere: Vec::new(),
+            way_back,
+            derives_way_back,
+            circling_topic: None,
+            gateway_topic: None,
+            copies_anonymously: false,
+            renamed: None,
+        }
     }
 
     pub fn admit(self, operation: &Operation) -> Result<(), Refusal> {
@@ -87,11 +113,12 @@ impl Admission {
         let is_allowed = |one: &Elsewhere| match one {
             Elsewhere { are_failing_back: true, .. } if !operation.is_emergency() => false,
             Elsewhere { are_arriving: true, .. } => operation.is_emergency(),
+            Elsewhere { have_come: true, .. } => true,
             Elsewhere { have_left: true, .. } => options.force && one.is_lost,
             _ => options.force,
         };
-        if let Some(one) = self.elsewhere.into_iter().find(|one| !is_allowed(one)) {
-            return Err(Refusal::SecondCluster(one));
+        if let Some(one) = self.elsewhere.iter().find(|one| !is_allowed(one)) {
+            return Err(Refusal::SecondCluster(one.clone()));
         }
         if let Some(topic) = self.gateway_topic {
             return Err(Refusal::SplitsGateway { topic });
@@ -99,17 +126,29 @@ impl Admission {
         if !operation.topics.is_empty() && !self.derives_way_back {
             return Err(Refusal::ConfiguredWayBack);
         }
-        if !operation.is_emergency() && (kind != OperationKind::Promote || options.reverse) {
-            if let WayBack::Unfit { reason } = self.way_back {
-                return Err(Refusal::UnfitWayBack { reason });
-            }
-            if let Some(topic) =
-                self.circling_topic.filter(|_| self.derives_way_back && kind.leaves() == Side::Source)
-            {
-                return Err(Refusal::Ring { topic });
-            }
+        // A failover is always possible. All that follows is refused because it could not be exact.
+        if operation.is_emergency() {
+            return Ok(());
         }
-        Ok(())
+        if let Some((topic, remote_topic)) = self.renamed {
+            return Err(Refusal::Renamed { topic, remote_topic });
+        }
+        if let WayBack::Unfit { reason } = self.way_back
+            && (kind != OperationKind::Promote || options.reverse)
+        {
+            return Err(Refusal::UnfitWayBack { reason });
+        }
+        if let Some(topic) = self.circling_topic.filter(|_| kind.leaves() == Side::Source) {
+            return Err(Refusal::Ring { topic });
+        }
+        // Clients that have failed over can always return.
+        if matches!(kind, OperationKind::Reverse | OperationKind::Failback) {
+            return Ok(());
+        }
+        if let Some(Elsewhere { topic, cluster, .. }) = self.elsewhere.into_iter().find(|one| one.have_come) {
+            return Err(Refusal::Onward { topic, home: cluster });
+        }
+        if self.copies_anonymously { Err(Refusal::AnonymousCopies) } else { Ok(()) }
     }
 }
 
@@ -178,6 +217,42 @@ mod tests {
             (&ring, begun(Failback), None),
         ] {
             assert_eq!(admission.clone().admit(&operation).err(), expected, "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_exact_is_refused_even_with_force_but_clients_can_fail_over_and_return() {
+        let (topic, other) = ("orders".to_owned(), "east".to_owned());
+        let guests = Elsewhere {
+            topic: topic.clone(),
+            cluster: other.clone(),
+            have_come: true,
+            ..Elsewhere::default()
+        };
+        for (admission, refusal, can_return) in [
+            (
+                Admission { circling_topic: Some(topic.clone()), ..plain() },
+                Refusal::Ring { topic: topic.clone() },
+                true,
+            ),
+            (
+                Admission { elsewhere: vec![guests], ..plain() },
+                Refusal::Onward { topic: topic.clone(), home: other.clone() },
+                true,
+            ),
+            (Admission { copies_anonymously: true, ..plain() }, Refusal::AnonymousCopies, true),
+            (
+                Admission { renamed: Some((topic.clone(), other.clone())), ..plain() },
+                Refusal::Renamed { topic: topic.clone(), remote_topic: other.clone() },
+                false,
+            ),
+        ] {
+            let drill = Operation { is_drill: true, ..begun(Failover) };
+            for planned in [begun(Promote), with(begun(Promote), |options| options.reverse = false), drill] {
+                assert_eq!(admission.clone().admit(&forced(planned)), Err(refusal.clone()));
+            }
+            assert_eq!(admission.clone().admit(&begun(Failover)), Ok(()), "{refusal:?}");
+            assert_eq!(admission.admit(&begun(Failback)).is_ok(), can_return, "{refusal:?}");
         }
     }
 

@@ -63,6 +63,18 @@ pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link
     departure.or_else(|| others.find(|link| link.kind == LinkKind::Inbound && arrived_at_ms.is_none()))
 }
 
+/// The link along which the topic's clients have last come to the origin, if they are guests there: it copies in one direction, and does
+/// not lead to the `destination`.
+pub fn from_home<'a>(links: &[Link<'a>], destination: &str) -> Option<Link<'a>> {
+    let arrivals = links
+        .iter()
+        .filter(|link| link.kind != LinkKind::Outbound && matches!(link.last_move, Some((true, _))));
+    arrivals
+        .max_by_key(|link| link.last_move)
+        .filter(|link| link.kind == LinkKind::Inbound && link.cluster != destination)
+        .copied()
+}
+
 /// A move that has taken the clients of a topic away from a cluster, or is doing so.
 #[derive(Clone, Debug)]
 pub struct Departure<M> {

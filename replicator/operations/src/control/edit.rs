@@ -17,6 +17,7 @@ use tokio::task::spawn_blocking;
 use tracing::info;
 
 use super::desired::{DesiredFlow, Settings, apply_role, derived_flow};
+use super::moved_names::check_names_stay;
 use super::pause_end::{PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
@@ -148,6 +149,7 @@ impl Control {
         after.iter_mut().for_each(|after| apply_role(after, &role));
         match (before.as_ref().filter(|_| how.is_external), &after) {
             (Some(before), Some(after)) => {
+                check_names_stay(before, after, &role)?;
                 self.check_way_back_stays_narrow(before, after)?;
                 self.check_gateway_can_follow(before, after)?;
             }

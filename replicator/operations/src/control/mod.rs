@@ -27,6 +27,8 @@ mod gateway_records;
 mod last_changes;
 // The ledgers, and losses that a person accepts.
 mod ledger;
+// The names and offsets that moved clients depend on.
+mod moved_names;
 // Documents that are read often.
 mod parsed;
 // Pauses with an end, and pauses that the target can't store yet.

@@ -15,6 +15,7 @@ use super::desired::SettingsOfFlows;
 use super::drift::{Override, OverrideKind};
 use super::effective::without_documents;
 use super::file_changes::{ChangedKey, Effect, changed_keys};
+use super::moved_names::check_names_stay;
 use super::plan::{Applied, ChangeKind};
 use super::state::KeptSettings;
 use super::{Change, Control, ControlError, told};
@@ -57,8 +58,12 @@ impl Control {
         let configuration = self.read_configuration(text).await?;
         let inspected = self.inspect_changed_clusters(&configuration, may_connect).await;
         let (mut reloaded, flows) = self.compare(&configuration, &inspected, dry_run)?;
-        for deleted in flows.iter().filter(|(_, after)| after.is_none()).flat_map(|(before, _)| before) {
-            self.check_not_moving(deleted)?;
+        for change in &flows {
+            match change {
+                (Some(before), Some(after)) => check_names_stay(before, after, &self.role(&before.id()))?,
+                (Some(deleted), None) => self.check_not_moving(deleted)?,
+                (None, _) => {}
+            }
         }
         let is_reachable = |flow: &Flow| inspected.get(&flow.source).is_none_or(Result::is_ok);
         let changes = reloaded.changes.iter_mut().zip(&flows);

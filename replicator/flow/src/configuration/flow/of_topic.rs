@@ -64,7 +64,7 @@ impl Flow {
     }
 
     /// The tables of `topic_settings` that set `offsets`. A change of these restarts the flow.
-    pub(crate) fn offsets_of_topics(&self) -> impl Iterator<Item = (&TopicPatterns, Offsets)> {
+    pub fn offsets_of_topics(&self) -> impl Iterator<Item = (&TopicPatterns, Offsets)> {
         self.topic_settings.iter().filter_map(|settings| Some((&settings.topics, settings.offsets?)))
     }
 

@@ -163,7 +163,7 @@ impl FailoverOperations {
                 surroundings.closed_at_destination(&scoped, &copied)
             );
             if let Some(Elsewhere { topic, cluster, .. }) =
-                origin.iter().chain(&destination).find(|one| !one.are_arriving)
+                origin.iter().chain(&destination).find(|one| !one.are_arriving && !one.have_come)
             {
                 warnings.push(format!(
                     "the producers of {topic} work at {cluster} or beyond it, so this operation opens a second cluster for that topic; \

@@ -184,7 +184,21 @@ impl Asked {
             Refusal::Ring { topic } => OperationError::Undecided(format!(
                 "the flows form a ring that brings {topic} back to {source}, so a reverse flow would be a second path for its records; \
                  take the topic out of the flow that closes the ring first"
-            )),
+)),
+Refusal::Onward { topic, home } => OperationError::Undecided(format!(
+                "the clients of {topic} have come to {source} from {home}, and a planned move does not take them onward to a third \
+                 cluster. Move them back to {home} first; if {home} is gone for good, delete the flow {home}--{source}"
+)),
+Refusal::AnonymousCopies => OperationError::Undecided(format!(
+                "flow {0} renames its topics and has `delivery = \"at_least_once\"`, so Strait cannot tell its copies from new records, and \
+                 a planned move could double or reorder them; first run `strait flow update {0} delivery=exactly_once`",
+flow.id()
+)),
+Refusal::Renamed { topic, remote_topic } => OperationError::Undecided(format!(
+                "the clients of {topic} work with {remote_topic} at {}, but flow {} now gives that topic another name, so their records \
+                 would not return; restore the flow's earlier names in the configuration file, and restart the daemon",
+flow.target, flow.id()
+)),
 
         }
     }
@@ -510,6 +524,13 @@ impl FailoverOperations {
         let derives_way_back = reverse.is_derived || self.context.control.is_derived(&scoped.flow);
         let mut admission = Admission::new(reverse.way_back.clone(), derives_way_back);
         admission.elsewhere = around.moving_elsewhere(scoped, copied).await;
+        admission.copies_anonymously = !flow.has_producer_id();
+        if matches!(scoped.kind, OperationKind::Reverse | OperationKind::Failback)
+            && !self.context.control.is_derived(&scoped.flow)
+        {
+            let renamed = Steps::new(self.context.clone(), scoped).renamed_topic(flow).await;
+            admission.renamed = renamed.map_err(|error| OperationError::Target(error.to_string()))?;
+        }
         let moving =
             copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic));
         admission.circling_topic = around.circling_topic(flow, moving).cloned();

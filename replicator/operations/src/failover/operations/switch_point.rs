@@ -7,6 +7,7 @@ use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::topic_set::TopicSet;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::state_topic::Isolation;
 
 use super::outcome::NotDone;
@@ -174,6 +175,20 @@ impl Steps {
         let mut opened = self.switch_point()?.topic_ids;
         opened.retain(|topic, id| metadata.topics.get(topic).is_some_and(|now| now.id.to_string() != *id));
         Ok(opened.into_keys().collect())
+    }
+
+    /// A topic that was opened under another name than the flow gives it now, with that name. A daemon can start with any file.
+    pub(super) async fn renamed_topic(&self, flow: &Flow) -> Result<Option<(String, String)>, NotDone> {
+        let Some(opened) = self.context.intact_switch_point(&self.id) else { return Ok(None) };
+        let (target, known) = (self.cluster(Side::Target).await?, self.state(&flow.target));
+        let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
+        let policy = selection_of(flow)?.policy;
+        Ok(newest_positions(&state, &self.id).find_map(|((topic, _), position)| {
+            let written =
+                position.remote_topic.as_deref().filter(|written| opened.ends.contains_key(*written))?;
+            (written != policy.remote_topic(flow.name_of_source(), &topic))
+                .then(|| (topic, written.to_owned()))
+        }))
     }
 
     async fn ends_of_moving_topics(&self) -> Result<BTreeMap<Place, Option<i64>>, NotDone> {

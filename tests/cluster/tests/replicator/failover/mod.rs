@@ -28,6 +28,8 @@ mod moves;
 mod returned_topics;
 // The active side and the history of a pair.
 mod pair;
+// Moves and changes that could not be exact.
+mod refusals;
 // Retentions that differ between the sides.
 mod retention;
 // The runbooks, from their own text.

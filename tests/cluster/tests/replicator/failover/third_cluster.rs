@@ -11,7 +11,7 @@ use super::moves::await_records;
 use super::site::{Authorizer, PARTITIONS, Site};
 
 #[test]
-fn clients_move_along_a_chain_one_cluster_at_a_time() -> Result<()> {
+fn only_a_failover_takes_clients_onward_and_they_return_one_cluster_at_a_time() -> Result<()> {
     let (world, site) = (World::enter(), || Site::start(OURS, Authorizer::None));
     let (east, west, north) = (site()?, site()?, site()?);
     topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
@@ -25,7 +25,9 @@ fn clients_move_along_a_chain_one_cluster_at_a_time() -> Result<()> {
     for (flow, kind, refusal, active) in [
         ("west--north", "promote", only_copy, "east"),
         ("east--west", "promote", None, "west"),
-        ("west--north", "promote", None, "north"),
+        ("west--north", "promote", Some("does not take them onward to a third cluster"), "west"),
+        ("west--north", "failover", None, "north"),
+        ("west--north", "reverse", None, "north"),
         ("east--west", "failback", Some("the clients of east.orders have moved to north"), "north"),
         ("west--north", "failback", None, "west"),
         ("east--west", "failback", None, "east"),

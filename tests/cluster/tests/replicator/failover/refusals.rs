@@ -1,0 +1,51 @@
+//! What cannot be exact is refused, with a next step that works.
+
+use anyhow::{Result, ensure};
+use serde_json::json;
+use strait_cluster_tests::strait::Plan;
+
+use super::moves::{await_records, pass, refuse, run_move};
+use super::pair::Pair;
+use super::site::Authorizer;
+
+const FLOW: &str = "/v1/flows/east--west";
+
+#[test]
+fn a_planned_move_needs_copies_that_can_be_recognized() -> Result<()> {
+    let mut pair = Pair::start_with(Authorizer::None, "delivery = \"at_least_once\"")?;
+    refuse(&pair, "west", "strait flow update east--west delivery=exactly_once")?;
+    pair.strait.change("PATCH", FLOW, &json!({ "delivery": "exactly_once" }))?;
+    pair.east.write("orders", "b", 2, false)?;
+    await_records(&pair.west, "east.orders", 12)?;
+    pair.strait.wait_answer(&format!("{FLOW}/readiness"), |readiness| readiness["is_ready"] == true)?;
+    pass(&pair, "west", "")?;
+    pair.west.write("east.orders", "c", 2, false)?;
+    pass(&pair, "east", "")?;
+    assert_eq!(pair.east.values("orders")?.len(), 14);
+    Ok(())
+}
+
+#[test]
+fn names_and_offsets_stay_while_clients_are_away() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pass(&pair, "west", "")?;
+    for change in [json!({ "rename": "identity" }), json!({ "offsets": "same" })] {
+        let answer = pair.strait.change("PATCH", FLOW, &change).map_err(|error| error.to_string());
+        ensure!(matches!(&answer, Err(text) if text.contains("while clients work at west")), "{answer:?}");
+    }
+
+    println!("a daemon that starts with other names moves nobody back");
+    let plan = Plan::one_flow(&pair.east.kafka.open_address(), &pair.west.kafka.open_address(), ".*");
+    pair.strait.kill()?;
+    pair.strait.restart_with(&plan.clone().with("rename = \"identity\""))?;
+    pair.strait.wait_answer(&format!("{FLOW}/active"), |active| active["cluster"] == "west")?;
+    pair.west.write("east.orders", "b", 4, false)?;
+    let (code, printed) = run_move(&pair, "--to east")?;
+    ensure!(code == Some(5) && printed.contains("work with east.orders at west"), "{code:?}: {printed}");
+    pair.strait.kill()?;
+    pair.strait.restart_with(&plan)?;
+    pair.strait.wait_answer(&format!("{FLOW}/active"), |active| active["cluster"] == "west")?;
+    pass(&pair, "east", "")?;
+    assert_eq!(pair.east.values("orders")?.len(), 14);
+    pair.strait.change("PATCH", FLOW, &json!({ "separator": "_" })).map(drop)
+}
