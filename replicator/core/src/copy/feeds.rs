@@ -238,9 +238,9 @@ impl Admissions {
         self.0.iter().find(|(known, _)| *known == origin).map(|(_, admission)| admission)
     }
 
-    /// Makes the refused origins be claimed again. Returns whether there were any.
-    pub fn forget_refusals(&mut self) -> bool {
-        self.0.extract_if(.., |(_, admission)| admission.is_err()).count() > 0
+    /// Makes the refused origins be claimed again, and returns them.
+    pub fn forget_refusals(&mut self) -> Vec<Origin> {
+        self.0.extract_if(.., |(_, admission)| admission.is_err()).map(|(origin, _)| origin).collect()
     }
 }
 

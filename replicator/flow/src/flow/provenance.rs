@@ -40,8 +40,8 @@ pub(super) struct Provenance {
 #[derive(Debug, Default)]
 pub(super) struct Unclassified {
     pub(super) producers: BTreeSet<BatchProducer>,
-    /// An operator has decided that this flow replaces any other that brings the same records.
-    pub(super) takes_over: bool,
+    /// An operator has decided that this flow replaces any other that brings the records of these origins.
+    pub(super) taken_over: BTreeSet<Origin>,
 }
 
 /// What a look at both state topics brought.
@@ -116,12 +116,14 @@ impl Provenance {
         };
         let (identities, origins) = (self.producers.identities().clone(), self.producers.origins().to_vec());
         let mut feeds = BTreeMap::new();
-        for (topic, Unclassified { producers, takes_over }) in asked {
-            for producer in producers {
-                if let Some(origin) = verdicts.get(producer).and_then(|verdict| verdict.origin()) {
-                    let origin_cluster_id = origins[usize::from(origin.0)].clone();
-                    feeds.insert(Feed { of: topic.clone(), origin_cluster_id }, (origin, *takes_over));
-                }
+        for (topic, Unclassified { producers, taken_over }) in asked {
+            let of_producers = producers.iter().filter_map(|producer| verdicts.get(producer)?.origin());
+            for origin in of_producers.chain(taken_over.iter().copied()) {
+                let origin_cluster_id = origins[usize::from(origin.0)].clone();
+                feeds.insert(
+                    Feed { of: topic.clone(), origin_cluster_id },
+                    (origin, taken_over.contains(&origin)),
+                );
             }
         }
         // A claim holds until the flow restarts, so a new producer of a known origin does not wait for the target.

@@ -33,8 +33,8 @@ impl CopyTask {
                     if is_latest && !copied.state().is_stopped() { offset.max(position) } else { offset };
                 info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
-                self.admissions.retry(&copied.assignment.target, true);
                 self.apply_request(index, |rules| rules.reset(offset));
+                self.take_over_feeds(index);
                 None
             }
             RequestKind::Skip { first_offset, last_offset } => Some((first_offset, last_offset)),

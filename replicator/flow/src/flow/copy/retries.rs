@@ -63,7 +63,7 @@ impl CopyTask {
         let now_ms = self.now_ms();
         let is_refused = self.copied[index].as_ref().is_some_and(CopiedPartition::is_refused);
         if let Some(copied) = self.copied[index].as_ref().filter(|_| is_refused) {
-            self.admissions.retry(&copied.assignment.target, false);
+            self.admissions.retry(&copied.assignment.target);
             self.with_partition(index, |copied| copied.retry_refused(now_ms));
         }
         is_refused

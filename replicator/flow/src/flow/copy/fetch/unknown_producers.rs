@@ -4,9 +4,9 @@
 //! Each question costs round trips to the source, and a new producer often writes to thousands of partitions. So one question is in flight
 //! at a time, and it is asked for all partitions that wait.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use strait_replicator_core::copy::{Admissions, BatchProducer, CopiedTopic, Verdict};
+use strait_replicator_core::copy::{Admissions, BatchProducer, CopiedTopic, Origin, Verdict};
 use strait_wire::ids::Uuid;
 use tracing::error;
 
@@ -33,7 +33,8 @@ pub(in crate::flow::copy) struct TopicAdmissions(HashMap<String, OfTopic>);
 struct OfTopic {
     remote_topic_id: Uuid,
     admissions: Admissions,
-    takes_over: bool,
+    /// The origins whose claims are yet to be taken from other flows.
+    taken_over: BTreeSet<Origin>,
 }
 
 impl TopicAdmissions {
@@ -42,11 +43,15 @@ impl TopicAdmissions {
         known.map_or(Admissions::NONE, |known| &known.admissions)
     }
 
-    /// The refused origins are claimed again. With `takes_over`, that displaces the flows that have them.
-    pub(in crate::flow::copy) fn retry(&mut self, target: &End, takes_over: bool) {
+    /// The refused origins are claimed again.
+    pub(in crate::flow::copy) fn retry(&mut self, target: &End) {
         if let Some(known) = self.0.get_mut(&target.topic) {
-            known.takes_over |= known.admissions.forget_refusals() && takes_over;
+            known.admissions.forget_refusals();
         }
+    }
+
+    fn is_taking_over(&self, target: &End) -> bool {
+        self.0.get(&target.topic).is_some_and(|known| !known.taken_over.is_empty())
     }
 
     fn entry(&mut self, topic: &CopiedTopic) -> &mut OfTopic {
@@ -65,6 +70,19 @@ impl CopyTask {
         self.unknown_producers.waiting.push((index, unknown));
     }
 
+    /// Displaces the flows that have the refused origins. That must not wait for the next record, which they would copy too.
+    pub(in crate::flow::copy) fn take_over_feeds(&mut self, index: usize) {
+        let Some(target) = self.copied[index].as_ref().map(|copied| &copied.assignment.target) else {
+            return;
+        };
+        if let Some(known) = self.admissions.0.get_mut(&target.topic) {
+            known.taken_over.extend(known.admissions.forget_refusals());
+        }
+        if self.admissions.is_taking_over(target) {
+            self.await_producers(index, Vec::new());
+        }
+    }
+
     pub(super) fn classify_producers(&mut self) {
         let UnknownProducers { asking, waiting } = &mut self.unknown_producers;
         if waiting.is_empty() || !asking.is_empty() {
@@ -81,10 +99,10 @@ impl CopyTask {
                 remote_topic: assignment.target.topic.clone(),
                 remote_topic_id: assignment.target.topic_id,
             };
-            let takes_over = self.admissions.entry(&topic).takes_over;
+            let taken_over = self.admissions.entry(&topic).taken_over.clone();
             asked
                 .entry(topic)
-                .or_insert(Unclassified { takes_over, ..Default::default() })
+                .or_insert(Unclassified { taken_over, ..Default::default() })
                 .producers
                 .extend(producers);
         }
@@ -105,16 +123,17 @@ impl CopyTask {
                 for (topic, origin, admission) in classified.admissions {
                     let known = self.admissions.entry(&topic);
                     known.admissions.learn(origin, admission);
-                    known.takes_over = false;
+                    known.taken_over.remove(&origin);
                 }
                 let known = self.unknown_producers.waiting.extract_if(.., |(index, producers)| {
                     let Some(copied) = &self.copied[*index] else { return true };
-                    producers.iter().all(|producer| match self.verdicts.of(*producer) {
-                        Some(Verdict::Copy(origin) | Verdict::OfFormerTarget(origin)) => {
-                            self.admissions.of(&copied.assignment.target).of(origin).is_some()
-                        }
-                        verdict => verdict.is_some(),
-                    })
+                    !self.admissions.is_taking_over(&copied.assignment.target)
+                        && producers.iter().all(|producer| match self.verdicts.of(*producer) {
+                            Some(Verdict::Copy(origin) | Verdict::OfFormerTarget(origin)) => {
+                                self.admissions.of(&copied.assignment.target).of(origin).is_some()
+                            }
+                            verdict => verdict.is_some(),
+                        })
                 });
                 answered.extend(known.map(|(index, _)| index));
             }
