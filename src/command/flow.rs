@@ -8,6 +8,8 @@ mod changed;
 pub(super) mod choice;
 // A topic that is changed.
 mod chosen_topic;
+// What differs between its clusters.
+mod differences;
 // Until a change has taken effect.
 mod effect;
 // `strait failover`.

@@ -1,5 +1,7 @@
 //! The rules of failover. Pure: no clock, sockets, files or randomness.
 
+// What differs between the active side and the standby.
+pub mod differences;
 // Whether a flow can fail over now, and what that would cost.
 pub mod readiness;
 // Which shards of a flow its workers have reported.

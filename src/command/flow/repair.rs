@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::Shared;
 use super::choice::FlowChoice;
 use super::chosen_topic::{ChosenTopic, Partitions, Topic};
+use super::differences;
 use super::effect::{missing_partition, read_partitions, wait_topic};
 use super::filter::STOPPED_AT_LOSS;
 use super::remote_topics::Deletion;
@@ -26,7 +27,8 @@ pub(crate) struct Arguments {
 #[derive(Subcommand)]
 enum Action {
     /// Accept the losses and differences that are open in a topic, so that they no longer count as problems. Partitions that have stopped
-    /// at a loss continue.
+    /// at a loss continue. Instead of a topic, you can name one difference that `strait status differences` lists.
+    #[command(mut_arg("topic", |topic| topic.help("Name of the topic at the source, or of a difference. It is required")))]
     Accept {
         #[command(flatten)]
         of: Topic,
@@ -129,6 +131,13 @@ impl Action {
         match self {
             Self::Accept { of, only, yes, wait } => {
                 let of = of.choose(daemon)?;
+                if differences::is_name(&of.topic) {
+                    if !only.body().is_empty() {
+                        let message = "error: --partition needs a topic, and not the name of a difference";
+                        return Err(Failure::WrongInput(message.to_owned()));
+                    }
+                    return differences::accept(daemon, output, (&of.flow, &of.topic), (of.change, *yes));
+                }
                 let resumed = of.accept(daemon, output, &Value::Object(only.body()), *yes)?;
                 if resumed.is_empty() {
                     return Ok(());

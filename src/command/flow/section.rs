@@ -5,7 +5,7 @@ use clap::ValueEnum;
 use super::choice::FlowChoice;
 use super::filter::PartitionFilter;
 use super::show::{self, List};
-use super::{gateway, operation, readiness};
+use super::{differences, gateway, operation, readiness};
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, Request, show_values};
 use crate::command::kafka::Output;
@@ -26,6 +26,8 @@ pub(in crate::command) enum Section {
     Groups,
     /// Offsets that were not copied or that differ at the target, with the reason.
     Losses,
+    /// What differs between the active side and the standby now, and who removes each difference.
+    Differences,
     /// Whether clients could move now, and how to fix failed checks. Exits with 3 if they could not.
     Readiness,
     /// The steps of the latest move.
@@ -127,6 +129,7 @@ impl Section {
             Self::ScramUsers => list(List::ScramUsers),
             Self::Checkpoints => list(List::Checkpoints),
             Self::Heartbeats => list(List::Heartbeats),
+            Self::Differences => differences::list(daemon, output, id()?),
             Self::Readiness => readiness::show(daemon, output, id()?, *now),
             Self::Operation => operation::show_latest(daemon, output, flow.last_moved(daemon)?),
             // A watch chooses the flow again each time, because the next move may go the other way.

@@ -75,6 +75,7 @@ mod tests {
             ("POST /v1/flows/{flow}/pause", Role::Operator),
             ("POST /v1/flows/{flow}/topics/{topic}/skip", Role::Operator),
             ("POST /v1/flows/{flow}/topics/{topic}/accept", Role::Operator),
+            ("POST /v1/flows/{flow}/differences:accept", Role::Operator),
             ("POST /v1/flows/{flow}/failover", Role::Operator),
             ("POST /v1/flows/{flow}/operation/abort", Role::Operator),
             ("PUT /connectors/{name}/stop", Role::Operator),

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use axum::extract::{Path, State};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use strait_failover::differences::Difference;
 use strait_failover::readiness::{Readiness, RpoSample};
 use strait_http::Problem;
 use strait_replicator_flow::clock::unix_ms;
@@ -12,6 +13,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::changes::{Asked, ChangeQuery, unchanged};
 use super::{Sources, find};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
@@ -19,6 +21,8 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         .routes(routes!(list_readiness))
         .routes(routes!(get_readiness))
         .routes(routes!(evaluate_readiness))
+        .routes(routes!(list_differences))
+        .routes(routes!(accept_difference))
         .routes(routes!(get_rpo))
 }
 
@@ -68,6 +72,59 @@ async fn evaluated(evaluations: &Evaluations, flow: &str) -> Result<Json<Readine
     // There is no other error.
     let readiness = evaluations.evaluate(flow).await.map_err(|_| Problem::not_found("flow", flow))?;
     Ok(Json(readiness))
+}
+
+/// What differs between the source of a flow and its target.
+#[derive(Serialize, ToSchema)]
+struct DifferenceList {
+    /// The most urgent first; at most 200 in each state.
+    differences: Vec<Difference>,
+    /// The number of differences that the list has no room for.
+    unlisted_differences: usize,
+}
+
+/// Compares the active side with the standby now, and lists what differs
+#[utoipa::path(
+    get, path = "/v1/flows/{flow}/differences", tag = "failover",
+    responses((status = 200, description = "The differences as of now.", body = DifferenceList))
+)]
+async fn list_differences(
+    State(evaluations): State<Evaluations>,
+    Path(flow): Path<String>,
+) -> Result<Json<DifferenceList>, Problem> {
+    let Json(Readiness { differences, unlisted_differences, .. }) = evaluated(&evaluations, &flow).await?;
+    Ok(Json(DifferenceList { differences, unlisted_differences }))
+}
+
+/// The difference to accept.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DifferenceToAccept {
+    /// As in the list of differences.
+    name: String,
+}
+
+/// Accepts one difference with its present values
+///
+/// It stays listed, but no longer fails a check or holds up a planned move. The acceptance ends when either value changes.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/differences:accept", tag = "failover", params(ChangeQuery),
+    security(("token" = ["operator"])),
+    request_body = DifferenceToAccept,
+    responses(
+        (status = 200, description = "The difference.", body = Difference),
+        (status = 409, description = "The difference cannot be accepted."),
+        (status = 502, description = "The target can't store the change."),
+    )
+)]
+async fn accept_difference(
+    State(evaluations): State<Evaluations>,
+    Path(flow): Path<String>,
+    Asked(how): Asked,
+    Json(DifferenceToAccept { name }): Json<DifferenceToAccept>,
+) -> Result<Json<Difference>, Problem> {
+    let accepted = evaluations.accept(&flow, &name, &how).await.map_err(|error| unchanged(&error))?;
+    accepted.map(Json).ok_or_else(|| Problem::not_found("difference", &name))
 }
 
 /// How much a failover would lose, now and over the last day.

@@ -7,6 +7,8 @@ use strait_replicator_core::acl_plan::{
 };
 use strait_replicator_core::selection::TopicFilter;
 
+use super::Right;
+
 /// The prefix of the transactional ids that flows use. They differ between the clusters and do not move.
 const OWN_TRANSACTIONAL_IDS: &str = "strait-";
 
@@ -95,16 +97,8 @@ pub struct MissingAcl {
 }
 
 impl MissingAcl {
-    /// Such as ``READ on group `billing` for User:app``.
-    pub fn describe(&self) -> String {
-        let ApplicationAcl { kind, pattern, principal, .. } = &self.acl;
-        let resource = match (kind, pattern.kind) {
-            (ResourceKind::Group, PatternType::Literal) => "group",
-            (ResourceKind::Group, PatternType::Prefixed) => "groups that begin with",
-            (ResourceKind::TransactionalId, PatternType::Literal) => "transactional id",
-            (ResourceKind::TransactionalId, PatternType::Prefixed) => "transactional ids that begin with",
-        };
-        format!("{} on {resource} `{}` for {principal}", kind.operation(), pattern.name)
+    pub fn right(&self) -> Right {
+        Right::of(&self.acl, self.acl.kind.operation())
     }
 
     /// The options of `kafka-acls.sh` that grant it, quoted for a shell.

@@ -1,52 +1,109 @@
 //! What the users of a flow's topics have at the source besides the ACLs that a flow copies or a move grants.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
-use strait_replicator_core::acl_plan::{ByPattern, EVERYBODY, Operation, PatternType, Permission};
+use strait_replicator_core::acl_plan::{
+    ByPattern, EVERYBODY, Operation, PatternType, Permission, TopicPattern,
+};
 
 use super::applications::{ApplicationAcl, Applications, ClusterAcls, ResourceKind};
 
 /// The name of a SCRAM user, and Kafka's code of a mechanism for which it has a password.
 pub type Login = (String, i8);
 
-impl Applications<'_> {
-    /// Their rights on the cluster, and their other rights on groups and transactional ids, that the target lacks. Each is described for
-    /// a person.
-    pub fn rights_left_behind(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<String> {
-        let principals = self.principals(source);
-        let covers = |(holder, operation): (&str, Operation), (principal, wanted): (&str, Operation)| {
-            [principal, EVERYBODY].contains(&holder) && operation.grants(wanted)
-        };
-        let on_cluster = source.of_cluster.iter().filter(|(principal, wanted)| {
-            principals.contains(principal.as_str())
-                && !target
-                    .of_cluster
-                    .iter()
-                    .any(|(holder, operation)| covers((holder, *operation), (principal, *wanted)))
-        });
-        let at_target = ByPattern::new(&target.of_applications, |acl| &acl.pattern);
-        let others = source.of_applications.iter().filter(|acl| {
-            let is_held = |held: &ApplicationAcl| {
-                (held.kind, held.permission) == (acl.kind, Permission::Allow)
-                    && covers((&held.principal, held.operation), (&acl.principal, acl.operation))
-            };
-            acl.permission == Permission::Allow
-                && !acl.operation.grants(acl.kind.operation())
-                && principals.contains(acl.principal.as_str())
-                && !at_target.covering(&acl.pattern).any(is_held)
-        });
-        let others = others.map(|ApplicationAcl { kind, pattern, principal, operation, .. }| {
-            let resource = if *kind == ResourceKind::Group { "group" } else { "transactional id" };
-            let prefix = if pattern.kind == PatternType::Prefixed { " prefix" } else { "" };
-            format!("{operation} on {resource}{prefix} `{}` for {principal}", pattern.name)
-        });
-        on_cluster
-            .map(|(principal, operation)| format!("{operation} on the cluster for {principal}"))
-            .chain(others)
-            .collect()
+/// What a principal may do with groups, with transactional ids or with the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Right {
+    /// `None` for the cluster.
+    pub resource: Option<(ResourceKind, TopicPattern)>,
+    pub principal: String,
+    pub operation: Operation,
+}
+
+impl Right {
+    pub(super) fn of(acl: &ApplicationAcl, operation: Operation) -> Self {
+        Self { resource: Some((acl.kind, acl.pattern.clone())), principal: acl.principal.clone(), operation }
     }
 
-    /// Those of the source's logins that they use.
+    /// What tells it from every other right.
+    pub(crate) fn name_parts(&self) -> [String; 3] {
+        let resource = self.resource.as_ref().map_or_else(
+            || "cluster".to_owned(),
+            |(kind, TopicPattern { kind: pattern, name })| {
+                let kind = if *kind == ResourceKind::Group { "group" } else { "transactional-id" };
+                format!("{kind}{}:{name}", if *pattern == PatternType::Prefixed { "-prefix" } else { "" })
+            },
+        );
+        [resource, self.principal.clone(), self.operation.to_string()]
+    }
+}
+
+/// Such as ``READ on group `billing` for User:app``.
+impl fmt::Display for Right {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { resource, principal, operation } = self;
+        let Some((kind, pattern)) = resource else {
+            return write!(formatter, "{operation} on the cluster for {principal}");
+        };
+        let resource = match (kind, pattern.kind) {
+            (ResourceKind::Group, PatternType::Literal) => "group",
+            (ResourceKind::Group, PatternType::Prefixed) => "groups that begin with",
+            (ResourceKind::TransactionalId, PatternType::Literal) => "transactional id",
+            (ResourceKind::TransactionalId, PatternType::Prefixed) => "transactional ids that begin with",
+        };
+        write!(formatter, "{operation} on {resource} `{}` for {principal}", pattern.name)
+    }
+}
+
+/// The rights that `giving` gives to these principals, and `other` does not.
+fn rights_only_at(giving: &ClusterAcls, other: &ClusterAcls, principals: &BTreeSet<&str>) -> Vec<Right> {
+    let covers = |(holder, operation): (&str, Operation), (principal, wanted): (&str, Operation)| {
+        [principal, EVERYBODY].contains(&holder) && operation.grants(wanted)
+    };
+    let on_cluster = giving.of_cluster.iter().filter(|(principal, wanted)| {
+        principals.contains(principal.as_str())
+            && !other
+                .of_cluster
+                .iter()
+                .any(|(holder, operation)| covers((holder, *operation), (principal, *wanted)))
+    });
+    let at_other = ByPattern::new(&other.of_applications, |acl| &acl.pattern);
+    let others = giving.of_applications.iter().filter(|acl| {
+        let is_held = |held: &ApplicationAcl| {
+            (held.kind, held.permission) == (acl.kind, Permission::Allow)
+                && covers((&held.principal, held.operation), (&acl.principal, acl.operation))
+        };
+        acl.permission == Permission::Allow
+            && principals.contains(acl.principal.as_str())
+            && !at_other.covering(&acl.pattern).any(is_held)
+    });
+    on_cluster
+        .map(|(principal, operation)| Right {
+            resource: None,
+            principal: principal.clone(),
+            operation: *operation,
+        })
+        .chain(others.map(|acl| Right::of(acl, acl.operation)))
+        .collect()
+}
+
+impl Applications<'_> {
+    /// Their rights on the cluster, and those on groups and transactional ids that no move grants, that the target lacks.
+    pub fn rights_left_behind(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<Right> {
+        let mut rights = rights_only_at(source, target, &self.principals(source));
+        rights.retain(|right| {
+            right.resource.as_ref().is_none_or(|(kind, _)| !right.operation.grants(kind.operation()))
+        });
+        rights
+    }
+
+    /// Their rights that only the target gives them, such as those that were revoked at the source.
+    pub fn rights_only_at_target(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<Right> {
+        rights_only_at(target, source, &self.principals(source))
+    }
+
+    /// Those of a cluster's logins that they use.
     pub fn logins(&self, source: &ClusterAcls, mut all: BTreeSet<Login>) -> BTreeSet<Login> {
         let principals = self.principals(source);
         all.retain(|(name, _)| principals.contains(format!("User:{name}").as_str()));
@@ -116,11 +173,11 @@ mod tests {
             ("another right", acls(&["User:app"], DESCRIBE, DESCRIBE), &both[..1]),
             ("another user", acls(&["User:broker"], CREATE, DESCRIBE), &both[..]),
         ] {
-            assert_eq!(
-                ask(|applications| applications.rights_left_behind(&source, &target)),
-                expected,
-                "{case}"
-            );
+            let rights = ask(|applications| applications.rights_left_behind(&source, &target));
+            assert_eq!(Vec::from_iter(rights.iter().map(Right::to_string)), expected, "{case}");
+            let revoked = ClusterAcls { of_topics: source.of_topics.clone(), ..target };
+            let only_there = ask(|applications| applications.rights_only_at_target(&revoked, &source));
+            assert_eq!(only_there, rights, "{case}");
         }
     }
 

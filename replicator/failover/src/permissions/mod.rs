@@ -18,7 +18,7 @@ use strait_replicator_core::acl_plan::{
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
-pub use left_behind::Login;
+pub use left_behind::{Login, Right};
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

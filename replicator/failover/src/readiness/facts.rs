@@ -1,12 +1,15 @@
 //! What is known of a flow and its clusters at one time. Times are milliseconds since 1970.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::selection::IdlePattern;
+use strait_replicator_core::topic_plan::ConfigEntry;
 
-use crate::permissions::{Login, MissingAcl};
+use super::text::between;
+use crate::differences::{Acceptance, ConfigPolicy, Kind};
+use crate::permissions::{Login, MissingAcl, Right};
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
 use crate::way_back::WayBack;
@@ -14,7 +17,7 @@ use crate::way_back::WayBack;
 /// What was found, or why it is not known.
 pub type Known<T> = Result<T, String>;
 
-/// All that the checks look at.
+/// All that the comparison and the checks look at.
 #[derive(Clone, Debug)]
 pub struct Facts {
     pub flow: String,
@@ -26,12 +29,14 @@ pub struct Facts {
     pub source_topics: Known<Vec<SourceTopic>>,
     /// Remote topics and those that the target needs itself.
     pub target_topics: Known<TargetTopics>,
-    /// Why configs of topics are not known.
-    pub unknown_configs: Vec<String>,
-    /// Topics that should be copied and can't be, with the reason.
-    pub not_copied: Vec<(String, String)>,
-    /// Topics that the patterns select, and that are left out only because a part of their names equals the target's alias.
-    pub mistaken_for_copies: Vec<String>,
+    /// The clusters at which configs of topics are not known, each with the reason.
+    pub unknown_configs: Vec<(String, String)>,
+    pub config_policy: ConfigPolicy,
+    pub not_copied: Vec<UncopiedTopic>,
+    /// The partitions in which the source has deleted records, in the order of their topics.
+    pub log_starts: Known<Vec<LogStart>>,
+    /// By the name of the difference.
+    pub acceptances: BTreeMap<String, Acceptance>,
     /// Which of the topics that the flow asks for the source has.
     pub selection: Known<SelectionFacts>,
     pub copy: CopyFacts,
@@ -57,6 +62,38 @@ pub struct Facts {
     pub next_step_if_inactive: Option<String>,
     /// `None` unless a gateway forwards to the flow's source.
     pub gateway: Option<Known<GatewayFacts>>,
+}
+
+/// A topic of which the flow copies nothing, or not all partitions.
+#[derive(Clone, Debug)]
+pub struct UncopiedTopic {
+    pub name: String,
+    pub remote_topic: String,
+    pub why: WhyUncopied,
+    pub reason: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WhyUncopied {
+    /// It should be copied, and cannot be.
+    Refused,
+    /// The patterns select it, and it is left out only because a part of its name equals the target's alias.
+    MistakenForCopy,
+    /// The flow is creating or widening its copy.
+    Waiting,
+    LeftOut,
+    /// Only its copy remains.
+    Deleted,
+}
+
+/// Where a partition starts at both sides, in offsets of the target. `None` if that is not known.
+#[derive(Clone, Debug)]
+pub struct LogStart {
+    pub topic: String,
+    pub of_active: Option<i64>,
+    pub of_standby: Option<i64>,
+    /// The flow deletes at the target what the source has deleted.
+    pub is_followed: bool,
 }
 
 /// What would keep the clients of a gateway from continuing at the target.
@@ -129,9 +166,11 @@ pub struct AccessFacts {
     /// Permissions for groups and transactional ids that the target lacks; `None` if the flow leaves ACLs to the user.
     pub missing_acls: Option<Known<Vec<MissingAcl>>>,
     /// The other rights of applications that the target lacks, which no move grants.
-    pub rights_left_behind: Vec<String>,
-    /// The logins of applications that the target lacks.
-    pub missing_logins: Known<Vec<Login>>,
+    pub rights_left_behind: Vec<Right>,
+    /// Their rights on the cluster, on groups and on transactional ids that only the target gives them.
+    pub rights_only_at_target: Vec<Right>,
+    /// The logins of applications at the source and at the target. Both are empty if the flow syncs users.
+    pub logins: Known<[BTreeSet<Login>; 2]>,
     /// The topics that have no ACL at the source, and whose copies a placeholder keeps closed.
     pub closed_copies: Vec<String>,
     /// The selected topics that an ACL of the source gives a producer, and that Strait may not describe there.
@@ -175,16 +214,8 @@ pub struct SourceTopic {
     pub remote_topic: String,
     pub partitions: usize,
     pub replicas: usize,
-    pub retention: Retention,
-    /// The config by which the topic refuses old records, with its value.
-    pub age_limit: Option<(&'static str, i64)>,
-}
-
-/// When records are deleted; -1 is never. Nothing where it is not known, or where they are not deleted by time or size.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Retention {
-    pub ms: Option<i64>,
-    pub bytes: Option<i64>,
+    /// Those that are compared; none if they are not known.
+    pub configs: Vec<ConfigEntry>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -198,7 +229,7 @@ pub struct TargetTopic {
     pub partitions: Vec<TargetPartition>,
     /// `min.insync.replicas`.
     pub least_in_sync: Option<usize>,
-    pub retention: Retention,
+    pub configs: Vec<ConfigEntry>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -305,9 +336,10 @@ pub struct GroupFacts {
     pub read_per_second: Option<f64>,
 }
 
-/// ACLs, quotas or users.
+/// What one of the flow's syncs has found: that of topic ACLs, quotas, users or topic configs.
 #[derive(Clone, Debug)]
 pub struct SyncedFacts {
+    pub kind: Kind,
     /// Such as `ACLs`.
     pub name: &'static str,
     /// The key that turns it on.
@@ -317,8 +349,25 @@ pub struct SyncedFacts {
     pub state: SyncState,
     /// Of the source, which the target has.
     pub synced: usize,
-    /// Of the source, which the target lacks or has otherwise.
-    pub missing: usize,
+    pub differing: Vec<Unsynced>,
+}
+
+/// Something that such a sync has not made equal.
+#[derive(Clone, Debug)]
+pub struct Unsynced {
+    pub name_parts: Vec<String>,
+    /// Such as `the quota producer_byte_rate of user shop`.
+    pub what: String,
+    pub active: Option<String>,
+    pub standby: Option<String>,
+    pub why: WhyUnsynced,
+    pub reason: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WhyUnsynced {
+    LeftOut,
+    Failed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -352,6 +401,26 @@ pub struct ReverseFlow {
     pub way_back: WayBack,
     /// The permissions that Strait needs for it and does not have, each with its cluster.
     pub lacks: Known<Vec<String>>,
+}
+
+impl GroupsFacts {
+    /// Completes "offsets of groups".
+    pub(crate) fn age(&self, now_ms: i64) -> String {
+        match self.synced_at_ms {
+            0 => "were not synced yet".to_owned(),
+            at_ms => format!("were synced {} ago", between(at_ms, now_ms)),
+        }
+    }
+}
+
+impl SchemaFacts {
+    /// Completes "the registries".
+    pub(crate) fn age(&self, now_ms: i64) -> String {
+        match self.compared_at_ms {
+            None => "have not been compared yet".to_owned(),
+            Some(at_ms) => format!("were compared {} ago", between(at_ms, now_ms)),
+        }
+    }
 }
 
 impl ClusterFacts {

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
+use crate::differences::{self, Difference, State};
 use facts::Facts;
 pub use rpo::{RpoHistory, RpoHour, RpoSample};
 pub use text::counted;
@@ -109,6 +110,9 @@ pub struct CheckResult {
     pub found: String,
     /// What to do about it; empty where nothing is to be done.
     pub fix: String,
+    /// It found only differences at this level, and a person can accept each of them.
+    #[serde(default)]
+    pub is_acceptable: bool,
 }
 
 /// What would be lost if the source were gone now.
@@ -158,6 +162,12 @@ pub struct Readiness {
     pub evaluated_at_ms: i64,
     /// All checks.
     pub checks: Vec<CheckResult>,
+    /// What differs between the clusters, the most urgent first; at most 200 in each state.
+    #[serde(default)]
+    pub differences: Vec<Difference>,
+    /// The number of differences that this list has no room for.
+    #[serde(default)]
+    pub unlisted_differences: usize,
     pub loss: LossEstimate,
     /// The worst groups first.
     pub replay: Vec<GroupReplay>,
@@ -172,11 +182,12 @@ pub struct Readiness {
 impl Readiness {
     /// Checks what is known.
     pub fn of(facts: &Facts) -> Self {
+        let mut differences = differences::list(facts);
         let checks: Vec<CheckResult> = Check::VARIANTS
             .iter()
             .filter(|check| **check != Check::Schemas || facts.schemas.is_some())
             .filter(|check| **check != Check::Gateways || facts.gateway.is_some())
-            .map(|check| checks::check(*check, facts))
+            .map(|check| checks::check(*check, facts, &differences))
             .collect();
         // Behind the position of a flow whose clients have left are mostly the copies of the opposite flow.
         let loss = if facts.next_step_if_inactive.is_some() {
@@ -190,6 +201,8 @@ impl Readiness {
             is_ready: checks.iter().all(|result| result.level != Level::Failure),
             evaluated_at_ms: facts.now_ms,
             checks,
+            unlisted_differences: differences::shorten(&mut differences),
+            differences,
             drain_seconds: loss::drain_seconds(facts, &loss),
             loss,
             replay,
@@ -218,6 +231,28 @@ impl Readiness {
         self.checks.iter().any(|result| level(result.check).is_some_and(|known| result.level > known))
     }
 
+    /// Why a planned move is refused, and what the operator can do. A drill that has failed can be repeated.
+    pub fn refusal(&self, is_drill: bool) -> Option<String> {
+        let failed = Vec::from_iter(self.failures().filter(|one| !(is_drill && one.check == Check::Drill)));
+        if failed.is_empty() {
+            return None;
+        }
+        let found = Vec::from_iter(failed.iter().map(|one| format!("{}: {}", one.check.as_str(), one.found)));
+        let blocking = self.differences.iter().filter(|one| one.state == State::Blocking);
+        let advice = match blocking.filter_map(|one| one.accept_with.as_ref()).next() {
+            Some(command) if failed.iter().all(|one| one.is_acceptable) => format!(
+                "`strait status {} differences` says how to remove each difference. To move in spite of one, accept it, for example \
+                 with `{command}`",
+                self.flow
+            ),
+            _ => {
+                "`strait status readiness` says whether to wait or what to fix. To start anyway, add --force"
+                    .to_owned()
+            }
+        };
+        Some(format!("{}; {advice}", found.join("; ")))
+    }
+
     /// The checks that failed.
     pub fn failures(&self) -> impl Iterator<Item = &CheckResult> {
         self.checks.iter().filter(|result| result.level == Level::Failure)
@@ -225,4 +260,4 @@ impl Readiness {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

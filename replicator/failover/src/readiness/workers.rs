@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::loss::MOST_PARTITIONS;
 use super::text::counted;
 use super::{Check, CheckResult, Level, LossEstimate, Readiness};
+use crate::differences::{self, Difference};
 
 /// What one worker has found in its own shards.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -89,6 +90,15 @@ impl WorkerReadiness {
             }
         }
         whole.is_ready = whole.checks.iter().all(|result| result.level != Level::Failure);
+        // Every worker reads the same ledger and findings, and this one has read them last.
+        let is_new =
+            |one: &&Difference| one.kind.check().is_none_or(|check| judge_of(check) != Judge::AnyWorker);
+        let found = others.iter().flat_map(|one| &one.readiness.differences).filter(is_new);
+        let found = self.readiness.differences.iter().chain(found).cloned();
+        let found = found.chain((!is_whole).then(Difference::unreported));
+        whole.differences = differences::merged(found, all.iter().any(|one| one.has_first_shard));
+        whole.unlisted_differences = differences::shorten(&mut whole.differences)
+            + all.iter().map(|one| one.readiness.unlisted_differences).sum::<usize>();
         if let Some(first) = all.iter().find(|one| one.has_first_shard) {
             whole.replay.clone_from(&first.readiness.replay);
             whole.replay_records = first.readiness.replay_records;

@@ -193,6 +193,15 @@ pub(super) fn write_readiness(out: &mut String, readiness: &Readiness) {
         let level: &str = check.level.into();
         let _ = writeln!(out, "| {} | {level} | {} |", check.check.as_str(), cell(&check.found));
     }
+    let remaining = Vec::from_iter(readiness.differences.iter().filter(|one| one.outlasts_move()));
+    if !remaining.is_empty() {
+        let _ = writeln!(out, "\n## Differences before\n\n| name | state | found |\n|---|---|---|");
+        for one in remaining.iter().take(MOST_ROWS) {
+            let state: &str = one.state.into();
+            let _ = writeln!(out, "| {} | {state} | {} |", cell(&one.name), cell(&one.describe()));
+        }
+        write_rest(out, remaining.len());
+    }
 }
 
 /// A section with a line for each, if there are any.

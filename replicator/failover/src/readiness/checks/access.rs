@@ -1,4 +1,4 @@
-//! Who may write where, and with which credentials.
+//! Whether Strait can copy back, and how long its credentials last.
 
 use super::Findings;
 use crate::readiness::facts::{Credential, Facts, ReverseFlow};
@@ -9,20 +9,6 @@ const DAY_MS: i64 = 24 * 3_600 * 1_000;
 /// Certificates that end sooner are a warning, then a failure.
 const ENDING_WARNING_MS: i64 = 30 * DAY_MS;
 const ENDING_FAILURE_MS: i64 = 7 * DAY_MS;
-
-pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
-    let flow = &facts.flow;
-    for (topic, partition, offset) in &facts.stray_records {
-        findings.failure(
-            format!("another producer wrote to the copy of {topic}-{partition}, from offset {offset} on"),
-            format!(
-                "stop that producer, and deny WRITE on remote topics to everybody but Strait; then save its records, and run \
-                 `strait repair accept {flow} {topic}`"
-            ),
-        );
-    }
-    "the audit knows of no other writer at the target".to_owned()
-}
 
 pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
     let ReverseFlow { is_derived, way_back, lacks } = &facts.reverse;

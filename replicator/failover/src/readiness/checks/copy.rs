@@ -62,26 +62,6 @@ pub(super) fn partitions(facts: &Facts, findings: &mut Findings) -> String {
     format!("none of {} has stopped", counted(all.len(), "partition"))
 }
 
-pub(super) fn losses(facts: &Facts, findings: &mut Findings) -> String {
-    let flow = &facts.flow;
-    for (topic, reason) in &facts.open_losses {
-        findings.failure(
-            format!("{topic} has a loss that nobody has accepted ({reason})"),
-            format!("review it with `strait status {flow} losses`; to move all the same, run `strait repair accept {flow} {topic}`"),
-        );
-    }
-    if facts.uncompared_partitions > 0 {
-        findings.failure(
-            format!(
-                "the audit is still comparing earlier records in {}",
-                counted(facts.uncompared_partitions, "partition")
-            ),
-            format!("wait for it; `strait status {flow} partitions -o wide` shows how far it is"),
-        );
-    }
-    "no loss or difference is open".to_owned()
-}
-
 /// A flow that cannot start or selects nothing has no stopped partition and no lag, but a failover would find the target empty.
 fn copies_anything(facts: &Facts, findings: &mut Findings) {
     let (copy, flow) = (&facts.copy, &facts.flow);

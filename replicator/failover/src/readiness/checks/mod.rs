@@ -1,8 +1,8 @@
-//! The checks, each a rule of what is known.
+//! The checks. Each shows the differences of its kind, and adds what is no difference between the clusters.
 
 // Whether clusters answer, their clocks and disks.
 mod clusters;
-// Topics on both sides.
+// The topics that the flow asks for.
 mod topics;
 // How far the copy is, and what holds it up.
 mod copy;
@@ -12,7 +12,7 @@ mod gateways;
 mod synced;
 // The state that applications keep in changelogs.
 mod changelogs;
-// Who may write where, with which credentials.
+// The way back, and credentials.
 mod access;
 // Verifications and drills.
 mod rehearsed;
@@ -21,12 +21,15 @@ mod same_offsets;
 
 use super::facts::Facts;
 use super::{Check, CheckResult, Level};
+use crate::differences::{Difference, State};
 
 /// What a check says of one thing.
 struct Finding {
     level: Level,
     found: String,
     fix: String,
+    /// It is a difference that a person can accept.
+    is_acceptable: bool,
 }
 
 /// Findings that a check names; of the others there is only the number.
@@ -49,11 +52,11 @@ struct Findings(Vec<Finding>);
 
 impl Findings {
     fn failure(&mut self, found: String, fix: impl Into<String>) {
-        self.0.push(Finding { level: Level::Failure, found, fix: fix.into() });
+        self.0.push(Finding { level: Level::Failure, found, fix: fix.into(), is_acceptable: false });
     }
 
     fn warning(&mut self, found: String, fix: impl Into<String>) {
-        self.0.push(Finding { level: Level::Warning, found, fix: fix.into() });
+        self.0.push(Finding { level: Level::Warning, found, fix: fix.into(), is_acceptable: false });
     }
 
     /// What can't be known is a warning, never ok.
@@ -61,11 +64,31 @@ impl Findings {
         self.warning(format!("{what} not known: {reason}"), "remove the cause, and evaluate readiness again");
     }
 
+    fn show(&mut self, difference: &Difference) {
+        let Difference { found, fix, accept_with, .. } = difference;
+        let level = match difference.state {
+            State::Blocking => Level::Failure,
+            State::BlocksMove | State::Warning | State::Unknown => Level::Warning,
+            State::Accepted | State::UntilMove | State::Lag | State::LeftOut => return,
+        };
+        let fix = match accept_with.as_ref().filter(|_| level == Level::Failure) {
+            Some(command) => format!("{fix}; to accept the difference, run `{command}`"),
+            None => fix.clone(),
+        };
+        self.0.push(Finding { level, found: found.clone(), fix, is_acceptable: accept_with.is_some() });
+    }
+
     /// The worst first; `otherwise` is what is found where nothing is wrong.
     fn result(mut self, check: Check, otherwise: String) -> CheckResult {
         self.0.sort_by_key(|finding| std::cmp::Reverse(finding.level));
         let Some(worst) = self.0.first() else {
-            return CheckResult { check, level: Level::Ok, found: otherwise, fix: String::new() };
+            return CheckResult {
+                check,
+                level: Level::Ok,
+                found: otherwise,
+                fix: String::new(),
+                is_acceptable: false,
+            };
         };
         let level = worst.level;
         let mut found: Vec<&str> = self.0.iter().take(NAMED).map(|finding| finding.found.as_str()).collect();
@@ -79,12 +102,13 @@ impl Findings {
                 fixes.push(&finding.fix);
             }
         }
-        CheckResult { check, level, found: found.join("; "), fix: fixes.join("; ") }
+        let is_acceptable = self.0.iter().all(|finding| finding.level != level || finding.is_acceptable);
+        CheckResult { check, level, found: found.join("; "), fix: fixes.join("; "), is_acceptable }
     }
 }
 
 /// Carries out one check.
-pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
+pub(super) fn check(check: Check, facts: &Facts, differences: &[Difference]) -> CheckResult {
     let mut findings = Findings::default();
     let inactive = facts.next_step_if_inactive.as_ref();
     if let Some(next_step) = inactive.filter(|_| OF_A_RUNNING_COPY.contains(&check)) {
@@ -92,21 +116,22 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
         findings.warning(found, next_step);
         return findings.result(check, String::new());
     }
+    differences.iter().filter(|one| one.kind.check() == Some(check)).for_each(|one| findings.show(one));
     let otherwise = match check {
         Check::TargetHealthy => clusters::target(facts, &mut findings),
         Check::SourceReachable => clusters::source(facts, &mut findings),
         Check::RemoteTopics => topics::remote_topics(facts, &mut findings),
         Check::Lag => copy::lag(facts, &mut findings),
         Check::Partitions => copy::partitions(facts, &mut findings),
-        Check::Losses => copy::losses(facts, &mut findings),
+        Check::Losses => "no loss or difference is open".to_owned(),
         Check::Groups => synced::groups(facts, &mut findings),
-        Check::Permissions => synced::permissions(facts, &mut findings),
-        Check::Schemas => synced::schemas(facts, &mut findings),
+        Check::Permissions => synced::permissions(facts, differences, &mut findings),
+        Check::Schemas => synced::schemas(facts),
         Check::Transactions => copy::transactions(facts, &mut findings),
         Check::Verification => rehearsed::verification(facts, &mut findings),
         Check::Clocks => clusters::clocks(facts, &mut findings),
         Check::Headroom => clusters::headroom(facts, &mut findings),
-        Check::OtherWriters => access::other_writers(facts, &mut findings),
+        Check::OtherWriters => "the audit knows of no other writer at the target".to_owned(),
         Check::ReverseFlow => access::reverse_flow(facts, &mut findings),
         Check::Credentials => access::credentials(facts, &mut findings),
         Check::SameOffsets => same_offsets::check(facts, &mut findings),

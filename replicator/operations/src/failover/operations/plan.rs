@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use strait_failover::admission::Elsewhere;
+use strait_failover::differences;
 use strait_failover::operation::{Operation, OperationKind, Side, Step, Unsent};
 use strait_failover::readiness::Readiness;
 use strait_failover::topic_set::TopicSet;
@@ -172,9 +173,11 @@ impl FailoverOperations {
             }
         }
         warnings.extend(deleted);
-        if refused.is_none() {
+        if refused.is_none() && asked.kind != OperationKind::Reverse {
             let retention = self.preview_retention(&scoped).await;
-            warnings.extend(retention.accepted.into_iter().chain(retention.unknown));
+            let listed = readiness.iter().flat_map(|readiness| readiness.differences.clone());
+            warnings.extend(differences::remaining(retention.found.into_iter().chain(listed)));
+            warnings.extend(retention.unknown);
         }
         if refused.is_none() && asked.kind.leaves() == Side::Target && !self.is_copied_back(&known) {
             warnings.extend(self.warning_of_new_cluster(&scoped, &known).await);

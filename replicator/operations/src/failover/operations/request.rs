@@ -8,7 +8,6 @@ use strait_failover::admission::{Admission, Elsewhere, Refusal, must_be_ready};
 use strait_failover::operation::{
     AbortError, Direction, Operation, OperationKind, OperationState, Options, Side,
 };
-use strait_failover::readiness::Check;
 use strait_failover::role::DerivedFlow;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::turn::{Turn, WrongTurn};
@@ -91,9 +90,7 @@ pub enum OperationError {
         "flow {0} is paused by a drill; wait for the drill to end, or resume the flow to end the drill now"
     )]
     Isolated(String),
-    #[error(
-        "the flow is not ready: {0}; `strait status readiness` says whether to wait or what to fix. To start anyway, add --force"
-    )]
+    #[error("the flow is not ready: {0}")]
     NotReady(String),
     #[error(
         "the existing reverse flow {reverse} would not replicate records back to the original source: {reason}. Run `strait flow delete \
@@ -469,13 +466,10 @@ impl FailoverOperations {
         if let Some(refusal) = obstacle_to_move(flow).filter(|_| has_gateways && !asked.is_emergency()) {
             return Err(OperationError::Undecided(refusal));
         }
-        if let Some(refusal) = self.preview_retention(&scoped).await.refusal {
+        if let Some(refusal) = self.preview_retention(&scoped).await.refusal() {
             return Err(OperationError::Undecided(refusal));
         }
         if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
-            if occasion == Occasion::Approval {
-                self.readiness.evaluate(&judged).await.map_err(|_| OperationError::NoFlow(judged.clone()))?;
-            }
             self.check_readiness(&judged, asked.is_drill).await?;
         }
         // The clocks of two daemons may differ, but the order of operations must not.
@@ -631,25 +625,12 @@ impl FailoverOperations {
     }
 
     pub(super) async fn check_readiness(&self, flow: &str, is_drill: bool) -> Result<(), OperationError> {
-        let is_audit_clean = self.verifications.audits.catch_up(&self.flow(flow)?).await;
-        // What failed at the last look may have passed since. Nor does a look count from before the last move or verification.
-        let verified_at_ms = self.context.status.verification(flow).and_then(|last| last.ended_at_ms);
-        let moved_at_ms =
-            self.context.active_record(&self.flow(flow)?).ok().flatten().map(|record| record.since_ms);
-        let readiness = match self.readiness.latest(flow).filter(|readiness| {
-            readiness.is_ready
-                && is_audit_clean
-                && Some(readiness.evaluated_at_ms) > verified_at_ms.max(moved_at_ms)
-        }) {
-            Some(readiness) => readiness,
-            None => {
-                self.readiness.evaluate(flow).await.map_err(|_| OperationError::NoFlow(flow.to_owned()))?
-            }
-        };
-        // A drill that failed can be repeated.
-        let failed = readiness.failures().filter(|found| !(is_drill && found.check == Check::Drill));
-        let failed: Vec<String> =
-            failed.map(|check| format!("{}: {}", check.check.as_str(), check.found)).collect();
-        if failed.is_empty() { Ok(()) } else { Err(OperationError::NotReady(failed.join("; "))) }
+        self.verifications.audits.catch_up(&self.flow(flow)?).await;
+        let refusal = self
+            .readiness
+            .refusal(flow, is_drill)
+            .await
+            .map_err(|_| OperationError::NoFlow(flow.to_owned()))?;
+        refusal.map_or(Ok(()), |refusal| Err(OperationError::NotReady(refusal)))
     }
 }

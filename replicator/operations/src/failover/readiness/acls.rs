@@ -78,24 +78,30 @@ impl AccessChecker {
         let own = sasl.and_then(|sasl| sasl.user()).map(|name| format!("User:{name}"));
         let applications =
             groups.as_ref().map(|groups| Applications { topics, groups, own_principal: own.as_deref() });
-        let (mut rights_left_behind, mut missing_logins) = (Vec::new(), Ok(Vec::new()));
+        let (mut rights_left_behind, mut rights_only_at_target) = (Vec::new(), Vec::new());
+        let mut logins_of_both = Ok(Default::default());
+        // Strait may log in at the target as a user whose ACLs were copied from there.
+        let own_at_target = configured.clusters.get(&flow.target).and_then(|cluster| cluster.own_principal());
         if let (Ok(applications), Ok(Some(source))) = (&applications, &source) {
             if let Some(Ok(Some(target))) = &target {
                 rights_left_behind = applications.rights_left_behind(source, target);
+                rights_only_at_target = applications.rights_only_at_target(source, target);
+                rights_only_at_target.retain(|right| Some(&right.principal) != own_at_target.as_ref());
             }
             // The sync of users has a check of its own.
             if !flow.sync_scram_users && !applications.principals(source).is_empty() {
-                let all = match clusters.ask(&flow.source, logins).await {
+                let (at_source, at_target) =
+                    tokio::join!(clusters.ask(&flow.source, logins), clusters.ask(&flow.target, logins));
+                let at_source = match at_source {
                     Ok(all) => Ok(self.last_logins.insert(all).clone()),
                     Err(reason) => self.last_logins.clone().ok_or(reason),
                 };
-                missing_logins = match all.map(|all| applications.logins(source, all)) {
-                    Ok(used) if !used.is_empty() => {
-                        let present = clusters.ask(&flow.target, logins).await;
-                        present.map(|present| Vec::from_iter(&used - &present))
-                    }
-                    used => used.map(Vec::from_iter),
-                };
+                logins_of_both = at_source.and_then(|at_source| {
+                    let mut both = [at_source, at_target?].map(|all| applications.logins(source, all));
+                    let is_own = |(name, _): &Login| own_at_target == Some(format!("User:{name}"));
+                    both.iter_mut().for_each(|logins| logins.retain(|login| !is_own(login)));
+                    Ok(both)
+                });
             }
         }
         let missing_acls = target.map(|target| {
@@ -114,7 +120,8 @@ impl AccessChecker {
             still_open,
             missing_acls,
             rights_left_behind,
-            missing_logins,
+            rights_only_at_target,
+            logins: logins_of_both,
             closed_copies,
             hidden_topics,
             cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),

@@ -1,16 +1,14 @@
-//! What the status tells of the copy, of groups and of permissions, as facts.
+//! What the status tells of the copy and of groups, as facts.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use strait_failover::readiness::facts::{
-    CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SameOffsetsFacts, SyncState, SyncedFacts,
+    CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SameOffsetsFacts,
 };
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::status::{
-    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo,
-};
+use strait_replicator_flow::status::{FlowStatus, PartitionStatus, Rpo};
 use tokio::time::Instant;
 
 use super::history::KeptHistory;
@@ -175,42 +173,4 @@ pub(super) fn groups_facts(
         synced_at_ms: status.groups.at_ms,
         interval_ms: i64::try_from(status.groups.interval_ms(flow.group_interval_ms)).unwrap_or(i64::MAX / 8),
     }
-}
-
-pub(super) fn synced_facts(status: &FlowStatus) -> Vec<SyncedFacts> {
-    if status.is_synced_elsewhere {
-        return Vec::new();
-    }
-    let acls = &status.acls;
-    let state = match acls.state {
-        AclsState::Waiting => SyncState::Waiting,
-        AclsState::Off => SyncState::Off,
-        AclsState::Synced => SyncState::Compared,
-        AclsState::NoAuthorizer => SyncState::NoAuthorizer,
-        AclsState::Unauthorized | AclsState::Failed => SyncState::Failed(acls.reason.clone()),
-    };
-    let (synced, missing) = (acls.synced, acls.drift);
-    let acls = SyncedFacts { name: "ACLs", key: "sync_topic_acls", command: "acls", state, synced, missing };
-    let (quotas, users) = (&status.client_quotas, &status.scram_users);
-    vec![
-        acls,
-        principals("client quotas", "sync_client_quotas", "client-quotas", quotas),
-        principals("SCRAM users", "sync_scram_users", "scram-users", users),
-    ]
-}
-
-fn principals(
-    name: &'static str,
-    key: &'static str,
-    command: &'static str,
-    status: &PrincipalsStatus,
-) -> SyncedFacts {
-    let state = match status.state {
-        PrincipalsState::Waiting => SyncState::Waiting,
-        PrincipalsState::Off => SyncState::Off,
-        PrincipalsState::Synced => SyncState::Compared,
-        PrincipalsState::Unauthorized | PrincipalsState::Failed => SyncState::Failed(status.reason.clone()),
-    };
-    let missing = status.drift + status.no_password_configured;
-    SyncedFacts { name, key, command, state, synced: status.synced, missing }
 }

@@ -15,11 +15,14 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, SchemasState};
 
 use super::acls::AccessChecker;
-use super::copied::{Rates, copied_topics, copy_facts, groups_facts, synced_facts};
+use super::copied::{Rates, copied_topics, copy_facts, groups_facts};
 use super::history::KeptHistory;
 use super::open_transactions::OpenTransactions;
 use super::selection::{self, CompiledSelection};
-use super::{Evaluations, brokers, gateway, history, reverse, schemas, stranded, topics, worker_reports};
+use super::{
+    Evaluations, acceptances, brokers, gateway, history, log_starts, reverse, schemas, stranded, synced,
+    topics, worker_reports,
+};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
 use crate::wait::Wait;
@@ -27,6 +30,14 @@ use crate::wait::Wait;
 /// How long readiness waits for a starting flow to show its partitions. The copy task shows them twice a second.
 const START_LIMIT: Duration = Duration::from_secs(3);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Why a flow is looked at.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Occasion {
+    Periodic,
+    /// Somebody waits for the result, which also compares the starts of the logs.
+    Request,
+}
 
 /// What is kept from one look to the next.
 #[derive(Default)]
@@ -49,6 +60,7 @@ impl Looker {
         evaluations: &Evaluations,
         id: &str,
         kept: &Mutex<KeptHistory>,
+        occasion: Occasion,
     ) -> Option<Facts> {
         let context = &evaluations.context;
         let configured = context.control.monitored().borrow().clone();
@@ -83,7 +95,28 @@ impl Looker {
             [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
         let leftovers = context.leftovers(flow).ok().filter(|_| is_split).unwrap_or_default();
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
-        let (source_topics, target_topics, disks, _, reverse, clocks, credentials, selection, access) = tokio::join!(
+        let log_starts = async {
+            if occasion == Occasion::Periodic || status.is_resting() {
+                return Ok(Vec::new());
+            }
+            let compared =
+                status.partitions.iter().filter(|one| of_applications.contains(one.topic.as_str()));
+            let remote = compared.map(|one| ((one.topic.clone(), one.partition), one.remote_topic.clone()));
+            Box::pin(log_starts::look(context, clusters, flow, remote.collect())).await
+        };
+        let (
+            log_starts,
+            source_topics,
+            target_topics,
+            disks,
+            _,
+            reverse,
+            clocks,
+            credentials,
+            selection,
+            access,
+        ) = tokio::join!(
+            log_starts,
             clusters.ask(source, |cluster| topics::of_source(cluster, &copied)),
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
             clusters.ask(target, brokers::disks),
@@ -138,7 +171,6 @@ impl Looker {
         };
         let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let gateway = Box::pin(gateway::look(context, clusters, flow)).await;
-        let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         let reported = worker_reports::read(context, id).unwrap_or_default().facts;
         Some(Facts {
             flow: id.to_owned(),
@@ -149,10 +181,12 @@ impl Looker {
             source_topics,
             target_topics: with_configs(target_topics, target, &mut unknown_configs),
             unknown_configs,
-            not_copied: problems.map(|topic| (topic.topic.clone(), topic.reason.clone())).collect(),
-            mistaken_for_copies: selection::mistaken_for_copies(rules, &configured, flow, &status),
+            config_policy: topics::config_policy(context, flow),
+            not_copied: selection::uncopied(rules, &configured, flow, &status),
+            log_starts,
+            acceptances: acceptances::stored(context, id),
             groups: groups_facts(&status, flow, self.changelogs.clone(), &mut self.rates),
-            synced: synced_facts(&status),
+            synced: synced::facts(&status),
             schemas: schemas::facts(&configured.clusters, flow, &status.schemas),
             is_synced_elsewhere: status.is_synced_elsewhere,
             selection,
@@ -218,9 +252,13 @@ async fn status_after_start(daemon: &DaemonStatus, flow: &Flow, scale: Scale) ->
     }
 }
 
-fn with_configs<T>(found: Known<topics::WithConfigs<T>>, alias: &str, unknown: &mut Vec<String>) -> Known<T> {
+fn with_configs<T>(
+    found: Known<topics::WithConfigs<T>>,
+    alias: &str,
+    unknown: &mut Vec<(String, String)>,
+) -> Known<T> {
     found.map(|(topics, reason)| {
-        unknown.extend(reason.map(|reason| format!("{alias}: {reason}")));
+        unknown.extend(reason.map(|reason| (alias.to_owned(), reason)));
         topics
     })
 }

@@ -6,8 +6,14 @@ mod look;
 mod gateway;
 // Connections that all flows share.
 mod clusters;
-// What the status tells of the copy, groups and permissions.
+// What the status tells of the copy and of groups.
 mod copied;
+// What the syncs of ACLs, quotas, users and configs have left unequal.
+mod synced;
+// Where the logs start.
+mod log_starts;
+// Differences that a person has accepted.
+mod acceptances;
 // Topics of both sides, with their replicas and configs.
 mod topics;
 // Whether the source has the topics that the flow asks for.
@@ -50,8 +56,9 @@ use crate::control::ControlError;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
-use look::Looker;
+use look::{Looker, Occasion};
 use strait_failover::readiness::facts::SelectionFacts;
+pub(super) use topics::{config_policy, read_configs};
 pub use worker_reports::OtherWorkers;
 
 /// Flows begin to copy before they are looked at.
@@ -202,17 +209,33 @@ impl Evaluations {
     /// Looks again. Clusters that do not answer are waited for some seconds, and then are not known.
     pub async fn evaluate(&self, flow: &str) -> Result<Readiness, EvaluateError> {
         let known = self.of_flow(flow).ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
-        let checked = self.look(flow, &known).await.ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
+        let checked = self
+            .look(flow, &known, Occasion::Request)
+            .await
+            .ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
         let readiness = self.of_whole_flow(&checked);
         *lock(&known.latest) = Some(checked);
         Ok(readiness)
     }
 
+    /// Why a planned move is refused, by a look that begins now. As in the regular looks, a failure that is new needs a second one.
+    pub(super) async fn refusal(&self, flow: &str, is_drill: bool) -> Result<Option<String>, EvaluateError> {
+        let was_ready = self.latest(flow).is_some_and(|before| before.refusal(is_drill).is_none());
+        let refusal = self.evaluate(flow).await?.refusal(is_drill);
+        if refusal.is_none() || !was_ready {
+            return Ok(refusal);
+        }
+        tokio::time::sleep(SECOND_LOOK).await;
+        Ok(self.evaluate(flow).await?.refusal(is_drill))
+    }
+
     /// Looks at a flow that has just started. A failure may still pass, so it is left to the regular looks.
     pub(super) async fn show_if_ready(&self, flow: &str) {
         if let Some(known) = self.of_flow(flow).filter(|_| self.context.status.runs_here(flow))
-            && let Some(checked) =
-                self.look(flow, &known).await.filter(|checked| checked.own.readiness.is_ready)
+            && let Some(checked) = self
+                .look(flow, &known, Occasion::Periodic)
+                .await
+                .filter(|checked| checked.own.readiness.is_ready)
         {
             *lock(&known.latest) = Some(checked);
         }
@@ -264,7 +287,7 @@ impl Evaluations {
     }
 
     async fn renew(&self, id: &str, known: &Evaluated) {
-        let Some(first) = self.look(id, known).await else { return };
+        let Some(first) = self.look(id, known, Occasion::Periodic).await else { return };
         let before = lock(&known.latest).clone().map(|checked| checked.own.readiness);
         let is_news = match &before {
             Some(before) => first.own.readiness.is_worse_than(before),
@@ -272,7 +295,7 @@ impl Evaluations {
         };
         let shown = if is_news {
             tokio::time::sleep(SECOND_LOOK).await;
-            let Some(mut second) = self.look(id, known).await else { return };
+            let Some(mut second) = self.look(id, known, Occasion::Periodic).await else { return };
             if let Some(before) = &before {
                 second.own.readiness = first.own.readiness.confirmed_by(second.own.readiness, before);
             }
@@ -283,10 +306,10 @@ impl Evaluations {
         *lock(&known.latest) = Some(shown);
     }
 
-    async fn look(&self, id: &str, known: &Evaluated) -> Option<Checked> {
+    async fn look(&self, id: &str, known: &Evaluated, occasion: Occasion) -> Option<Checked> {
         let mut looker = known.looker.lock().await;
         let shards = worker_reports::own_shards(&self.context, id);
-        let facts = Box::pin(looker.look(self, id, &known.history)).await?;
+        let facts = Box::pin(looker.look(self, id, &known.history, occasion)).await?;
         if let Ok(selection) = &facts.selection {
             lock(&known.idle_patterns).clone_from(&selection.idle_patterns);
             lock(&known.stranded_topics).clone_from(&selection.stranded_topics);

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::Metadata;
-use strait_failover::readiness::facts::{Known, SelectionFacts};
+use strait_failover::readiness::facts::{Known, SelectionFacts, UncopiedTopic, WhyUncopied};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{Leftovers, Monitored, selected_topics};
-use strait_replicator_flow::status::{FlowStatus, TopicState};
+use strait_replicator_flow::status::{FlowStatus, TopicNotCopied, TopicState};
 
 use super::clusters::Clusters;
 
@@ -56,28 +56,47 @@ pub(super) async fn look(
     Ok(among(&selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect()))
 }
 
-/// The selected topics that are left out as copies from the target, although their names begin with the alias of no known cluster.
-pub(super) fn mistaken_for_copies(
+/// The topics of which the flow copies nothing, or not all partitions.
+pub(super) fn uncopied(
     selection: &Known<FlowSelection>,
     configured: &Monitored,
     flow: &Flow,
     status: &FlowStatus,
-) -> Vec<String> {
-    let Ok(selection) = selection else { return Vec::new() };
+) -> Vec<UncopiedTopic> {
+    let is_mistaken = |topic: &str| {
+        selection.as_ref().is_ok_and(|selection| is_mistaken_for_copy(topic, selection, configured, flow))
+    };
+    let uncopied =
+        status.not_copied.iter().filter_map(|TopicNotCopied { topic, remote_topic, state, reason }| {
+            let why = match state {
+                TopicState::Conflict | TopicState::Refused => WhyUncopied::Refused,
+                TopicState::FromTarget if is_mistaken(topic) => WhyUncopied::MistakenForCopy,
+                TopicState::Waiting => WhyUncopied::Waiting,
+                TopicState::Orphaned => WhyUncopied::Deleted,
+                TopicState::Excluded | TopicState::Internal => WhyUncopied::LeftOut,
+                TopicState::Copied | TopicState::FromTarget => return None,
+            };
+            Some(UncopiedTopic {
+                name: topic.clone(),
+                remote_topic: remote_topic.clone(),
+                why,
+                reason: reason.clone(),
+            })
+        });
+    uncopied.collect()
+}
+
+/// Whether a selected topic is left out as a copy from the target, although its name begins with the alias of no known cluster.
+fn is_mistaken_for_copy(topic: &str, selection: &FlowSelection, configured: &Monitored, flow: &Flow) -> bool {
     let is_alias = |name: &str| {
         name == selection.target_alias
             || configured.clusters.contains_key(name)
             || configured.flows.iter().chain([flow]).any(|other| other.name_of_source() == name)
     };
-    let left_out =
-        status.not_copied.iter().filter(|one| one.state == TopicState::FromTarget).map(|one| &one.topic);
-    let mistaken = left_out.filter(|topic| {
-        selection.policy.is_cycle(topic, &selection.target_alias)
-            && selection.filter.includes(topic)
-            && !selection.is_housekeeping(topic)
-            && !selection.policy.topic_source(topic).is_some_and(is_alias)
-    });
-    mistaken.cloned().collect()
+    selection.policy.is_cycle(topic, &selection.target_alias)
+        && selection.filter.includes(topic)
+        && !selection.is_housekeeping(topic)
+        && !selection.policy.topic_source(topic).is_some_and(is_alias)
 }
 
 /// The topics that are named like changelogs of Kafka Streams, each with whether the flow selects it.

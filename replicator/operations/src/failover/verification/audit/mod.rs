@@ -124,8 +124,8 @@ impl Audits {
             .await;
     }
 
-    /// Runs a round now, and waits a while for its comparisons. Returns whether nothing is open or left to compare.
-    pub(crate) async fn catch_up(&self, flow: &Flow) -> bool {
+    /// Runs a round now, and waits a while for its comparisons.
+    pub(crate) async fn catch_up(&self, flow: &Flow) {
         let (id, asked_at) = (flow.id(), Instant::now());
         let (shared, scale) = (self.of_flow(&id), self.context.scale(flow));
         shared.wake.notify_one();
@@ -133,9 +133,6 @@ impl Audits {
             let state = shared.state();
             state.round_began_at >= Some(asked_at) && !state.is_comparing
         };
-        let is_in_time =
-            Wait::every(scale.apply(POLL_INTERVAL)).at_most(scale.apply(CATCH_UP_LIMIT)).until(is_done).await;
-        let has_due = shared.state().partitions.values().any(PartitionAudit::has_due);
-        is_in_time && !has_due && self.losses.open(&id).next().is_none()
+        Wait::every(scale.apply(POLL_INTERVAL)).at_most(scale.apply(CATCH_UP_LIMIT)).until(is_done).await;
     }
 }

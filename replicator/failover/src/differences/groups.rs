@@ -1,0 +1,102 @@
+//! The offsets of groups, as the flow's sync has compared them by the offset map.
+
+use strait_replicator_core::group::GroupState;
+
+use super::{Difference, Kind, LATE_MS, LATE_ROUNDS, State, because};
+use crate::readiness::facts::{Facts, GroupFacts};
+
+pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
+    let (known, flow) = (&facts.groups, &facts.flow);
+    if !known.is_synced {
+        let text = "offsets of groups are not copied, because sync_group_offsets is off".to_owned();
+        return found.push(Difference::new(Kind::Group, &["*"], State::LeftOut, text));
+    }
+    if facts.is_synced_elsewhere {
+        return found.push(Difference::synced_elsewhere(Kind::Group, "the groups"));
+    }
+    found.extend(outdated(facts));
+    found.extend(known.groups.iter().filter_map(|group| of_group(group, flow)));
+}
+
+/// Says why the last sync does not show the present.
+fn outdated(facts: &Facts) -> Option<Difference> {
+    let (known, flow) = (&facts.groups, &facts.flow);
+    let unread = |text| Difference::unread(Kind::Group, &[], text);
+    if known.error.is_none() && facts.now_ms - known.synced_at_ms <= LATE_ROUNDS * known.interval_ms + LATE_MS
+    {
+        let text = "offsets of groups were not synced yet for partitions whose copy has just begun";
+        return known.awaits_sync.then(|| unread(text.to_owned()).with_fix("wait for the next sync"));
+    }
+    let reason = known.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
+    let late = unread(format!("offsets of groups {}{reason}", known.age(facts.now_ms)));
+    // Without a source there is nothing newer, and without a target another check fails.
+    Some(match facts.source.answers() && facts.target.answers() && known.synced_at_ms > 0 {
+        true => late.in_state(State::Blocking).with_fix(format!(
+            "`strait status {flow} groups` shows the error; after a failover, groups would reread everything that they consumed since \
+             the last sync"
+        )),
+        false => late.with_fix(
+            "make sure that the groups can process records twice, because they will reread everything that they consumed since the \
+             last sync",
+        ),
+    })
+}
+
+fn of_group(
+    GroupFacts { id, state, reason, lacks_offsets, .. }: &GroupFacts,
+    flow: &str,
+) -> Option<Difference> {
+    let because = because(reason);
+    let (judged, text, fix) = match state {
+        GroupState::Synced | GroupState::NotCopied | GroupState::NoOffset => return None,
+        GroupState::NotYetCopied => (State::Lag, format!("group {id} is ahead of the copy{because}"), String::new()),
+        GroupState::ActiveAtTarget => (
+            State::Blocking,
+            format!("group {id} has members at the target{because}"),
+            "stop the group's consumers at the target: Strait cannot sync its offsets while they run, and a group must not consume on \
+             both clusters"
+                .to_owned(),
+        ),
+        GroupState::NoMapping if !lacks_offsets => (
+            State::Warning,
+            format!("group {id} keeps the offsets that it has at the target{because}"),
+            "make sure that the group can process records twice".to_owned(),
+        ),
+        GroupState::NoMapping => (
+            State::Blocking,
+            format!("group {id} has no offset at the target{because}"),
+            format!("commit an offset at the target with `strait tools group reset`, or add the group to groups_exclude of {flow}"),
+        ),
+        GroupState::Failed => {
+            let text = format!("offsets of group {id} can't be synced{because}");
+            let fix = format!("`strait status {flow} groups --group {id}` shows each of the group's offsets");
+            return Some(Difference::new(Kind::Group, &[id], State::Blocking, text).with_fix(fix));
+        }
+        GroupState::AheadAtTarget => (
+            State::Warning,
+            format!("group {id} is ahead at the target{because}: it would skip records"),
+            "unless the group has really consumed at the target, reset its offsets there with `strait tools group reset`".to_owned(),
+        ),
+        GroupState::OtherProtocol => (
+            State::Warning,
+            format!("group {id} is not a consumer group at the target{because}"),
+            "rename one of the two groups, or add the group to groups_exclude".to_owned(),
+        ),
+        GroupState::NotSynced => (
+            State::Warning,
+            format!("offsets of group {id} are not committed at the target{because}"),
+            format!(
+                "for a sink connector, remove `connect-.*` from groups_exclude of {flow}; for a share group, set its offsets \
+                 at the target with kafka-share-groups.sh; add the group to groups_exclude if it does not move"
+            ),
+        ),
+    };
+    // Offsets change with every commit, so an acceptance is bound to the state of the group.
+    let is_absent = *state == GroupState::NoMapping && *lacks_offsets;
+    let at_standby = (!is_absent).then(|| state.as_str());
+    Some(
+        Difference::new(Kind::Group, &[id], judged, text)
+            .with_fix(fix)
+            .with_values(Some("offsets"), at_standby),
+    )
+}
