@@ -1,12 +1,16 @@
 //! Each check by a table: one thing is wrong, and the check says so with its figure and what to do.
 
+use std::collections::BTreeSet;
+
 use strait_replicator_core::acl_plan::{Operation, Permission, TopicPattern};
 use strait_replicator_core::copy::{Alignment, LateRange, StateName};
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::topic_plan::ConfigEntry;
 
 use super::facts::*;
 use super::*;
-use crate::permissions::{ApplicationAcl, MissingAcl, ResourceKind};
+use crate::differences::{ConfigPolicy, Kind};
+use crate::permissions::{ApplicationAcl, Login, MissingAcl, ResourceKind, Right};
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
 use crate::way_back::WayBack;
@@ -43,7 +47,7 @@ fn partition() -> PartitionFacts {
     }
 }
 
-fn group(state: GroupState) -> GroupFacts {
+pub(crate) fn group(state: GroupState) -> GroupFacts {
     GroupFacts {
         id: "billing".to_owned(),
         state,
@@ -54,10 +58,12 @@ fn group(state: GroupState) -> GroupFacts {
 }
 
 /// A flow of which nothing is wrong.
-fn well() -> Facts {
-    let retention = Retention { ms: Some(1_000), bytes: Some(-1) };
+pub(crate) fn well() -> Facts {
+    let mut configs = Vec::new();
+    set_config(&mut configs, "retention.ms", "1000");
+    set_config(&mut configs, "retention.bytes", "-1");
     let replica = TargetPartition { partition: 0, has_leader: true, replicas: 3, in_sync: 3 };
-    let remote = TargetTopic { partitions: vec![replica], least_in_sync: Some(2), retention };
+    let remote = TargetTopic { partitions: vec![replica], least_in_sync: Some(2), configs: configs.clone() };
     Facts {
         flow: "east--west".to_owned(),
         now_ms: NOW_MS,
@@ -65,12 +71,11 @@ fn well() -> Facts {
         source: cluster("east"),
         target: cluster("west"),
         source_topics: Ok(vec![SourceTopic {
-            age_limit: None,
             name: "orders".to_owned(),
             remote_topic: "east.orders".to_owned(),
             partitions: 1,
             replicas: 3,
-            retention,
+            configs,
         }]),
         target_topics: Ok(TargetTopics {
             has_controller: true,
@@ -78,7 +83,9 @@ fn well() -> Facts {
         }),
         unknown_configs: Vec::new(),
         not_copied: Vec::new(),
-        mistaken_for_copies: Vec::new(),
+        config_policy: ConfigPolicy { is_synced: true, ..ConfigPolicy::default() },
+        log_starts: Ok(Vec::new()),
+        acceptances: Default::default(),
         selection: Ok(SelectionFacts { has_topics: true, ..SelectionFacts::default() }),
         schemas: None,
         is_synced_elsewhere: false,
@@ -88,7 +95,8 @@ fn well() -> Facts {
             hidden_topics: Vec::new(),
             missing_acls: Some(Ok(Vec::new())),
             rights_left_behind: Vec::new(),
-            missing_logins: Ok(Vec::new()),
+            rights_only_at_target: Vec::new(),
+            logins: Ok(Default::default()),
             cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
@@ -118,12 +126,13 @@ fn well() -> Facts {
             interval_ms: 5_000,
         },
         synced: vec![SyncedFacts {
+            kind: Kind::Acl,
             name: "ACLs",
             key: "sync_topic_acls",
             command: "acls",
             state: SyncState::Compared,
             synced: 4,
-            missing: 0,
+            differing: Vec::new(),
         }],
         open_losses: Default::default(),
         uncompared_partitions: 0,
@@ -148,7 +157,7 @@ fn well() -> Facts {
     }
 }
 
-fn missing_acl() -> MissingAcl {
+pub(crate) fn missing_acl() -> MissingAcl {
     let acl = ApplicationAcl {
         kind: ResourceKind::Group,
         pattern: TopicPattern::literal("billing"),
@@ -164,13 +173,50 @@ fn disk(percent: i64) -> Disk {
     Disk { broker: 1, folder: "/data".to_owned(), bytes: Some((100 << 30, percent << 30)), error: None }
 }
 
-fn outage(is_login_refused: bool) -> Outage {
+pub(crate) fn outage(is_login_refused: bool) -> Outage {
     Outage { error: "connection refused".to_owned(), since_ms: NOW_MS - 30_000, is_login_refused }
 }
 
-fn remote(facts: &mut Facts) -> &mut TargetTopic {
+pub(crate) fn remote(facts: &mut Facts) -> &mut TargetTopic {
     let topics = &mut facts.target_topics.as_mut().expect("known").topics;
     topics.get_mut("east.orders").expect("the topic")
+}
+
+pub(crate) fn source(facts: &mut Facts) -> &mut SourceTopic {
+    &mut facts.source_topics.as_mut().expect("known")[0]
+}
+
+pub(crate) fn set_config<'a>(
+    configs: &'a mut Vec<ConfigEntry>,
+    name: &str,
+    value: &str,
+) -> &'a mut ConfigEntry {
+    configs.retain(|entry| entry.name != name);
+    configs.push_mut(ConfigEntry {
+        name: name.to_owned(),
+        value: Some(value.to_owned()),
+        ..ConfigEntry::default()
+    })
+}
+
+pub(crate) fn uncopied(facts: &mut Facts, name: &str, why: WhyUncopied) {
+    let (remote_topic, reason) = (format!("east.{name}"), "two topics would have its name".to_owned());
+    facts.not_copied.push(UncopiedTopic { name: name.to_owned(), remote_topic, why, reason });
+}
+
+pub(crate) fn unsynced(facts: &mut Facts, why: WhyUnsynced) {
+    facts.synced[0].differing.push(Unsynced {
+        name_parts: vec!["one".to_owned()],
+        what: "one ACL".to_owned(),
+        active: Some("present".to_owned()),
+        standby: None,
+        why,
+        reason: String::new(),
+    });
+}
+
+pub(crate) fn shop() -> BTreeSet<Login> {
+    BTreeSet::from([("shop".to_owned(), 2)])
 }
 
 #[test]
@@ -184,7 +230,7 @@ fn a_flow_without_faults_is_ready() {
     assert!(readiness.is_ready);
 }
 
-type Fault = fn(&mut Facts);
+pub(crate) type Fault = fn(&mut Facts);
 
 /// What is wrong, the check that says so, how bad it is, and words of what it found and of its fix.
 const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
@@ -229,10 +275,11 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::RemoteTopics,
             Failure,
-            "has only 1 of its source topic's 3 partitions",
+            "has 1 partition at west, but orders has 3 at east",
             "principal Alter on",
             |facts| {
                 facts.source_topics.as_mut().expect("known")[0].partitions = 3;
+                uncopied(facts, "orders", WhyUncopied::Refused);
             },
         ),
         (
@@ -247,7 +294,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::RemoteTopics,
             Warning,
-            "has only 2 replicas, but its source topic orders has 3",
+            "has 2 replicas at west, but orders has 3 at east",
             "kafka-reassign-partitions.sh",
             |facts| {
                 remote(facts).partitions[0].replicas = 2;
@@ -257,16 +304,16 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             let partitions = &mut remote(facts).partitions;
             partitions.push(TargetPartition { partition: 1, ..partitions[0] });
         }),
-        (Check::RemoteTopics, Warning, "lower retention.ms than orders", "raise retention.ms", |facts| {
-            remote(facts).retention.ms = Some(999);
+        (Check::RemoteTopics, Warning, "retention.ms=999 at west", "--set retention.ms=1000", |facts| {
+            set_config(&mut remote(facts).configs, "retention.ms", "999");
         }),
         (
             Check::RemoteTopics,
             Warning,
-            "lower retention.bytes than orders",
-            "raise retention.bytes",
+            "orders has retention.bytes=-1 at east",
+            "--set retention.bytes=-1",
             |facts| {
-                remote(facts).retention.bytes = Some(i64::MAX - 1);
+                set_config(&mut remote(facts).configs, "retention.bytes", &(i64::MAX - 1).to_string());
             },
         ),
         (
@@ -275,7 +322,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             "topic audit is not copied: two topics",
             "strait status east--west topics",
             |facts| {
-                facts.not_copied = vec![("audit".to_owned(), "two topics would have its name".to_owned())];
+                uncopied(facts, "audit", WhyUncopied::Refused);
             },
         ),
         (
@@ -344,19 +391,20 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             },
         ),
         (Check::RemoteTopics, Failure, "sales.west.v1 is not copied", "topics_exclude", |facts| {
-            facts.mistaken_for_copies.push("sales.west.v1".to_owned());
+            uncopied(facts, "sales.west.v1", WhyUncopied::MistakenForCopy);
         }),
         (
             Check::Permissions,
-            Warning,
-            "west lacks the SCRAM users shop (SCRAM-SHA-512)",
+            Failure,
+            "west lacks the SCRAM user shop (SCRAM-SHA-512)",
             "sync_scram_users",
             |facts| {
-                facts.access.missing_logins = Ok(vec![("shop".to_owned(), 2)]);
+                facts.access.logins = Ok([shop(), BTreeSet::new()]);
             },
         ),
-        (Check::Permissions, Warning, "CREATE on the cluster for User:app", "grant them at west", |facts| {
-            facts.access.rights_left_behind.push("CREATE on the cluster for User:app".to_owned());
+        (Check::Permissions, Warning, "CREATE on the cluster for User:app", "grant it at west", |facts| {
+            let right = Right { resource: None, principal: "User:app".to_owned(), operation: Operation(5) };
+            facts.access.rights_left_behind.push(right);
         }),
         (Check::Groups, Warning, "another instance syncs the groups", "first shard", |facts| {
             (facts.is_synced_elsewhere, facts.groups.synced_at_ms) = (true, NOW_MS - DAY_MS);
@@ -410,8 +458,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             facts.source.outage = Some(outage(false));
         }),
         (Check::RemoteTopics, Warning, "refuses older records", "before a move", |facts| {
-            facts.source_topics.as_mut().expect("known")[0].age_limit =
-                Some(("message.timestamp.before.max.ms", 60_000));
+            set_config(&mut source(facts).configs, "message.timestamp.before.max.ms", "60000");
         }),
         (Check::Groups, Warning, "copy has just begun", "next sync", |facts| {
             facts.groups.awaits_sync = true;
@@ -419,15 +466,9 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Groups, Warning, "not committed at the target", "sync_group_offsets=true", |facts| {
             facts.groups.is_synced = false;
         }),
-        (
-            Check::Permissions,
-            Failure,
-            "ACLs of the source that are missing or differ at the target: 2",
-            "strait status east--west acls",
-            |facts| {
-                facts.synced[0].missing = 2;
-            },
-        ),
+        (Check::Permissions, Failure, "west lacks one ACL", "strait status east--west acls", |facts| {
+            unsynced(facts, WhyUnsynced::Failed);
+        }),
         (
             Check::Permissions,
             Warning,
@@ -931,7 +972,7 @@ fn offsets_that_are_ahead_of_a_changelog_are_named() {
             lag_seconds,
             ..partition()
         }));
-        let result = checks::check(Check::Groups, &facts);
+        let result = checks::check(Check::Groups, &facts, &[]);
         assert_eq!(result.level, expected.map_or(Level::Ok, |_| Level::Warning), "{topic}: {}", result.found);
         assert!(expected.is_none_or(|text| result.found.contains(text)), "{topic}: {}", result.found);
     }

@@ -1,10 +1,11 @@
 //! Applications must work at the target, or be named: every kind of group, the ACLs that they need, and flows that copy nothing.
 
+use std::num::NonZeroU32;
 use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use strait_client::{Acl, ClientConfig, Cluster};
+use strait_client::{Acl, ClientConfig, Cluster, SaltedPassword, ScramHash, Secret, SecretSource};
 use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{self, Kafka, OURS};
 use strait_cluster_tests::numbered::fill;
@@ -172,6 +173,66 @@ fn a_flow_is_not_ready_until_it_copies_and_readiness_counts_the_acls_to_grant() 
     wait_check(&mut strait, "permissions", "ok", &["an operation will create 2 ACLs"]);
 }
 
+fn create_user(kafka: &Kafka, name: &str) {
+    with_client(kafka, async |cluster| {
+        let (secret, iterations) = (SecretSource::Value(Secret::new("secret".to_owned())), NonZeroU32::MIN);
+        let password = SaltedPassword::of(ScramHash::Sha256, &secret, iterations.saturating_add(4_095)).await;
+        let made = cluster.create_scram_users(&[(name.to_owned(), password.expect("hashed"))]).await;
+        made.expect("answered")[0].as_ref().expect("made");
+    });
+}
+
+#[test]
+fn a_missing_user_holds_up_a_move_until_it_is_accepted() {
+    const NAME: &str = "user/app/SCRAM-SHA-256";
+    let world = World::enter();
+    let [east, west] = [OURS; 2]
+        .map(|release| Kafka::start_secured_with(release, &[STRAIT_IS_SUPER_USER]).expect("a cluster"));
+    create_orders(&east);
+    create_acls(&east, &[allow(TOPIC, "orders", READ), allow(TOPIC, "orders", WRITE)]);
+    let mut strait = start(&world, &east, &west);
+    let run = |strait: &Strait, line: &str| {
+        let output = Command::new(binary::path())
+            .args(line.split(' '))
+            .args(["--address", &strait.address()])
+            .output();
+        let output = output.expect("started");
+        let printed = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+        println!("$ strait {line}\n{printed}");
+        (output.status.code(), printed)
+    };
+    let wait_protected = |strait: &mut Strait| {
+        let is_protected = |health: &Value| health["topic_sets"][0]["verdict"] == "protected";
+        strait.wait_answer("/v1/health", is_protected).expect("protected");
+    };
+    wait_protected(&mut strait);
+
+    // The last regular look has not seen this user.
+    create_user(&east, "app");
+    let (code, refusal) = run(&strait, "move --to west --yes");
+    let command = format!("repair accept {FLOW} {NAME}");
+    assert!(code == Some(5) && refusal.contains(&command) && !refusal.contains("--force"));
+    assert_eq!(run(&strait, "status --check").0, Some(3));
+    assert!(run(&strait, "status differences").1.contains("blocking"));
+    assert!(run(&strait, "repair accept user/other/SCRAM-SHA-256 --yes").1.contains("user/other"));
+    assert!(run(&strait, "repair accept quota/* --yes").1.contains("nothing to accept"));
+    assert_eq!(run(&strait, &format!("{command} --dry-run")).0, Some(0));
+    wait_check(&mut strait, "permissions", "failure", &[NAME]);
+    assert_eq!(run(&strait, &format!("{command} --yes --reason retired")).0, Some(0));
+
+    strait.stop(SOON).expect("stopped");
+    strait.restart().expect("started");
+    wait_protected(&mut strait);
+    let deleted =
+        with_client(&east, async |cluster| cluster.delete_records(&[(("orders".to_owned(), 0), 30)]).await);
+    deleted.expect("answered");
+    let planned = run(&strait, "move --to west --dry-run").1;
+    assert!(planned.contains("retired") && planned.contains("west still holds 30 offsets of orders"));
+    assert_eq!(run(&strait, "move --to west --yes").0, Some(0));
+    let report = run(&strait, "failover report").1;
+    assert!(report.contains(NAME) && report.contains("retired"));
+}
+
 /// Needs Apache Kafka as the source, because `strait broker` has no share groups and refuses subnets.
 #[test]
 fn share_groups_and_acls_with_subnets_are_named() {
@@ -203,7 +264,7 @@ fn share_groups_and_acls_with_subnets_are_named() {
     create_acls(&east, &[deny("orders", "127.0.0.0/8")]);
     wait_acls(&mut strait, &[deny("east.orders", "127.0.0.0"), deny("east.orders", "0.0.0.0")]);
     strait.wait_log("127.0.0.0/8", SOON).expect("a warning");
-    wait_check(&mut strait, "permissions", "failure", &["differ at the target: 2"]);
+    wait_check(&mut strait, "permissions", "failure", &["west lacks the ACL", "topic:orders", "127.0.0.0/8"]);
 
     let address = east.open_address();
     let arguments =
