@@ -68,6 +68,7 @@ READING = [
     Call("get_gateway", until=has_rows("instances")),
     Call("evaluate_readiness", until=has_rows("is_ready")),
     Call("get_readiness"),
+    Call("list_differences", until=has_rows("differences")),
     Call("get_protection", until=has_rows("topic_sets")),
     Call("list_readiness", until=has_rows("flows")),
     Call("translate_offsets", {"offsets": [{"topic": "orders", "partition": 0, "offset": 0}]}),
@@ -91,6 +92,7 @@ CHECKING = [
 ]
 
 MOVING = [
+    Call("accept_difference", {"name": "topic/retired"}, until=has_state("accepted")),
     # Otherwise the reverse flow would copy it back.
     Call("prune_topic", names={"topic": "retired"}),
     Call("failover", {}, {"reason": "test"}),
