@@ -3,6 +3,7 @@
 use super::{Difference, Kind, State, because};
 use crate::permissions::{Login, MissingAcl, Right};
 use crate::readiness::facts::{Facts, SyncState, SyncedFacts, Unsynced, WhyUnsynced};
+use crate::way_back::WayBack;
 
 /// The value of something that a side either has or lacks.
 const PRESENT: &str = "present";
@@ -123,7 +124,8 @@ fn unsynced(facts: &Facts, synced: &SyncedFacts, one: &Unsynced) -> Difference {
         (_, None) => format!("{standby} lacks {what}"),
     };
     let state = match one.why {
-        WhyUnsynced::LeftOut => State::LeftOut,
+        WhyUnsynced::AllowsWrites if !matches!(facts.reverse.way_back, WayBack::TwoWay) => State::UntilMove,
+        WhyUnsynced::AllowsWrites | WhyUnsynced::LeftOut => State::LeftOut,
         // The configs that decide what a topic accepts and keeps are compared by their values.
         WhyUnsynced::Failed if synced.kind == Kind::Config => State::Warning,
         WhyUnsynced::Failed => State::Blocking,
@@ -132,7 +134,7 @@ fn unsynced(facts: &Facts, synced: &SyncedFacts, one: &Unsynced) -> Difference {
     let difference = Difference::new(synced.kind, &parts, state, format!("{found}{}", because(&one.reason)))
         .with_values(one.active.as_ref(), one.standby.as_ref());
     match one.why {
-        WhyUnsynced::LeftOut => difference,
+        WhyUnsynced::AllowsWrites | WhyUnsynced::LeftOut => difference,
         WhyUnsynced::Failed => difference
             .with_fix(format!("`strait status {} {}` shows the reason for each", facts.flow, synced.command)),
     }

@@ -366,6 +366,8 @@ pub struct Unsynced {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WhyUnsynced {
+    /// An ACL that lets producers write, which a standby must not have.
+    AllowsWrites,
     LeftOut,
     Failed,
 }

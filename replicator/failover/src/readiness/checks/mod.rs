@@ -116,7 +116,6 @@ pub(super) fn check(check: Check, facts: &Facts, differences: &[Difference]) -> 
         findings.warning(found, next_step);
         return findings.result(check, String::new());
     }
-    differences.iter().filter(|one| one.kind.check() == Some(check)).for_each(|one| findings.show(one));
     let otherwise = match check {
         Check::TargetHealthy => clusters::target(facts, &mut findings),
         Check::SourceReachable => clusters::source(facts, &mut findings),
@@ -138,5 +137,7 @@ pub(super) fn check(check: Check, facts: &Facts, differences: &[Difference]) -> 
         Check::Gateways => gateways::check(facts, &mut findings),
         Check::Drill => rehearsed::drill(facts, &mut findings),
     };
+    // They come last, because a check names only a few findings, and the differences have a list of their own.
+    differences.iter().filter(|one| one.kind.check() == Some(check)).for_each(|one| findings.show(one));
     findings.result(check, otherwise)
 }

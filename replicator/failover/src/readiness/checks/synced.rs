@@ -55,7 +55,10 @@ pub(super) fn permissions(facts: &Facts, differences: &[Difference], findings: &
         SyncState::Compared => format!("the target has {} {} of the source", one.synced, one.name),
         _ => format!("{} are not copied", one.name),
     }));
-    let granted = differences.iter().filter(|one| one.state == State::UntilMove).count();
+    let granted = differences
+        .iter()
+        .filter(|one| one.state == State::UntilMove && !one.name.starts_with("acl/topic"))
+        .count();
     if granted > 0 {
         parts.push(format!(
             "an operation will create {} for groups and transactional ids",

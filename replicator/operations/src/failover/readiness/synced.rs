@@ -53,6 +53,9 @@ fn acl(row: &AclStatus) -> Option<Unsynced> {
     let AclStatus { topic, pattern, principal, host, operation, permission, .. } = row;
     let (why, active, standby) = match row.state {
         AclRuleState::Synced => return None,
+        AclRuleState::LeftOut if (*permission, operation.as_str()) == ("ALLOW", "WRITE") => {
+            (WhyUnsynced::AllowsWrites, Some(PRESENT), None)
+        }
         AclRuleState::LeftOut => (WhyUnsynced::LeftOut, Some(PRESENT), None),
         AclRuleState::Missing => (WhyUnsynced::Failed, Some(PRESENT), None),
         AclRuleState::Unwanted => (WhyUnsynced::Failed, None, Some(PRESENT)),
