@@ -107,6 +107,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         unsynced(facts, WhyUnsynced::Failed);
     }),
     ("acl/one", LeftOut, false, "west lacks one ACL", |facts| unsynced(facts, WhyUnsynced::LeftOut)),
+    ("acl/one", UntilMove, false, "west lacks one ACL", |facts| unsynced(facts, WhyUnsynced::AllowsWrites)),
     ("acl/*", LeftOut, false, "sync_topic_acls is off", |facts| facts.synced[0].state = SyncState::Off),
     ("unknown/acl", Unknown, false, "denied", |facts| facts.synced[0].state = SyncState::Failed("denied".to_owned())),
     ("user/shop/SCRAM-SHA-512", Blocking, true, "cannot log in", MISSING_USER),
