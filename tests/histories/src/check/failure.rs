@@ -71,6 +71,8 @@ pub(crate) enum Symptom {
     RetentionShortened,
     /// A remote topic has another value for a config that its source topic sets.
     ConfigNotCopied,
+    /// A remote topic has another retention than its source topic, and the list of differences does not say so.
+    DifferenceUnlisted,
     /// An operation that needs an approval has begun without one, or with that of the person who asked for it.
     ApprovalBypassed,
     StrayWriteUnnoticed,

@@ -1,13 +1,16 @@
-//! The configs that applications set on a topic reach its copies, and a raised retention follows them through their moves.
+//! The configs that applications set on a topic reach its copies, and a raised retention follows them through their moves. A retention
+//! that differs all the same is in the list of differences.
 
 use std::time::Duration;
 
 use anyhow::Result;
+use serde_json::Value;
 use strait_client::{Cluster, TopicConfigChange};
 
+use super::rest::Rest;
 use super::stage::Stage;
 use crate::check::{Failure, Symptom, copied_topics, written_name};
-use crate::history::{Site, Topic, TopicConfig};
+use crate::history::{Pair, Site, Topic, TopicConfig};
 
 /// Strait retries a refused config every minute.
 const SYNC_LIMIT: Duration = Duration::from_secs(80);
@@ -78,8 +81,33 @@ async fn uncopied_config(stage: &Stage) -> Result<Option<Failure>> {
                 return Ok(Some(Failure::new(Symptom::ConfigNotCopied, detail)));
             }
         }
+        let key = "retention.ms";
+        if let Some(value) = value_of(stage, from.site, &from.name, key).await?
+            && let Some(other) =
+                value_of(stage, to.site, &to.name, key).await?.filter(|other| *other != value)
+        {
+            let (flow, name) =
+                (Pair { source: from.site, target: to.site }, format!("config/{}/{key}", from.name));
+            if !is_listed(stage, flow, &name, [&value, &other]).await? {
+                let detail = format!("{key} is {value} for {from}, and {other} for {to}");
+                return Ok(Some(Failure::new(Symptom::DifferenceUnlisted, detail)));
+            }
+        }
     }
     Ok(None)
+}
+
+/// Whether a daemon lists this difference with these values.
+async fn is_listed(stage: &Stage, flow: Pair, name: &str, [active, standby]: [&str; 2]) -> Result<bool> {
+    for rest in Rest::of_running_daemons(&stage.world) {
+        let listed: Option<Vec<Value>> =
+            rest.get(&format!("flows/{flow}/differences"), "/differences").await?;
+        let mut listed = listed.into_iter().flatten();
+        if listed.any(|one| one["name"] == name && one["active"] == active && one["standby"] == standby) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn value_of(stage: &Stage, site: Site, topic: &str, key: &str) -> Result<Option<String>> {
