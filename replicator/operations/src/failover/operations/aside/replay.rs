@@ -4,7 +4,7 @@ use strait_failover::Place;
 use strait_failover::aside::{Aside, Replay, SAVED};
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::report::Findings;
-use strait_failover::way_back::WayBack;
+
 use strait_replicator_core::matching::Timestamps;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
@@ -42,13 +42,11 @@ pub(in crate::failover::operations) async fn replay(
     if places.is_empty() {
         return Ok(None);
     }
-    let (alias, keeps_names) =
-        (&leg.flow.target, steps.reverse_for(&steps.flow()?).await?.way_back == WayBack::TwoWay);
+    let alias = &leg.flow.target;
     let active = leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(alias, &error))?;
     let mut records = 0;
     for place @ (topic, partition) in &places {
-        // The producers of a two-way pair write to the original name at both sides.
-        let name = if keeps_names { topic.clone() } else { leg.remote_topic(topic) };
+        let name = leg.remote_topic(topic);
         if lacks_partition(&active, &name, *partition) {
             findings.note(format!("the unsent records of {topic}-{partition} are not replayed, because {alias} has no {name}-{partition}"));
             continue;
