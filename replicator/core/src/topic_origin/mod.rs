@@ -22,6 +22,8 @@ pub struct TopicOrigins {
     renamed: BTreeMap<String, BTreeSet<ClusterTopic>>,
     /// The ids of the clusters from which a topic was copied under its own name.
     same_name: BTreeMap<String, BTreeSet<String>>,
+    /// By flow and topic: the names of the configs that the flow has set.
+    configs: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
 }
 
 impl TopicOrigins {
@@ -29,11 +31,13 @@ impl TopicOrigins {
     pub fn of_state(state: &State) -> Self {
         let mut origins = Self::default();
         for record in state.iter() {
-            let (Key::RemoteTopic { remote_topic, source_cluster_id, .. }, Value::RemoteTopic(remote)) =
+            let (Key::RemoteTopic { flow, remote_topic, source_cluster_id }, Value::RemoteTopic(remote)) =
                 record
             else {
                 continue;
             };
+            let of_flow = origins.configs.entry(flow.clone()).or_default();
+            of_flow.entry(remote_topic.clone()).or_default().extend(remote.settings.iter().cloned());
             origins.renamed.entry(remote_topic.clone()).or_default().extend(remote.origins.iter().cloned());
             if remote.origins.iter().all(|origin| origin.cluster_id != *source_cluster_id) {
                 origins.same_name.entry(remote_topic.clone()).or_default().insert(source_cluster_id.clone());
@@ -42,8 +46,12 @@ impl TopicOrigins {
         origins
     }
 
-    /// Whether `topic` is a copy of the topic `original` of another cluster. A flow that copies records back into an
-    /// original must leave its configs and its partitions as they are.
+    /// The names of the configs that a flow has set on `topic`; `None` if that is no remote topic of the flow.
+    pub fn configs_set_by(&self, flow: &str, topic: &str) -> Option<&BTreeSet<String>> {
+        self.configs.get(flow)?.get(topic)
+    }
+
+    /// Whether `topic` is a copy of the topic `original` of another cluster.
     pub fn is_copy_of(&self, topic: &str, cluster_id: &str, original: &str) -> bool {
         let mut renamed = self.renamed.get(topic).into_iter().flatten();
         renamed.any(|origin| origin.cluster_id == cluster_id && origin.topic == original)

@@ -18,6 +18,8 @@ pub const DEFAULT_CONFIG_EXCLUDES: [&str; 6] = [
     r"unclean\.leader\.election\.enable",
     r"min\.insync\.replicas",
 ];
+/// The configs with which a topic refuses old records. Kafka 4.0 has removed the second one.
+pub const AGE_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
 /// Kafka's default of `message.timestamp.after.max.ms` since 4.0. Earlier versions have no limit.
 const DEFAULT_TIMESTAMP_AFTER_MAX_MS: i64 = 60 * 60 * 1_000;
 
@@ -41,7 +43,7 @@ pub(super) fn could_block_copy(entry: &ConfigEntry) -> bool {
         return false;
     };
     match entry.name.as_str() {
-        "message.timestamp.before.max.ms" | "message.timestamp.difference.max.ms" => limit < i64::MAX,
+        name if AGE_LIMITS.contains(&name) => limit < i64::MAX,
         "message.timestamp.after.max.ms" => limit <= DEFAULT_TIMESTAMP_AFTER_MAX_MS,
         _ => false,
     }
@@ -139,9 +141,12 @@ impl ConfigRules {
     }
 
     pub(super) fn is_taken_over(&self, source: &ConfigEntry) -> bool {
+        source.origin != ConfigOrigin::StaticBroker && self.may_copy(source)
+    }
+
+    pub(super) fn may_copy(&self, source: &ConfigEntry) -> bool {
         !source.is_read_only
             && !source.is_sensitive
-            && source.origin != ConfigOrigin::StaticBroker
             && !is_of_one_cluster(&source.name)
             && !self.is_excluded(&source.name)
     }

@@ -5,6 +5,8 @@
 mod configs;
 // Which settings differ.
 mod drift;
+// What may change in a topic that the flow did not create.
+mod originals;
 // Settings that a target does not take.
 mod refusals;
 // How many replicas new topics get.
@@ -16,8 +18,9 @@ mod survival;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use configs::{ConfigRules, DEFAULT_CONFIG_EXCLUDES, DefaultsFrom, is_of_one_cluster};
+pub use configs::{AGE_LIMITS, ConfigRules, DEFAULT_CONFIG_EXCLUDES, DefaultsFrom, is_of_one_cluster};
 pub use drift::{ConfigDrift, DriftKind};
+pub use originals::{MAX_COMPACTION_LAG, Original, Pairing, filler_lag_ms, leave_foreign_values};
 pub use refusals::{Attempt, Trial, UnmadeChanges, Verdict};
 pub use replicas::{internal_replicas, remote_replicas};
 pub use request_limit::RequestLimit;

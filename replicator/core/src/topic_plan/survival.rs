@@ -53,6 +53,10 @@ fn value_of<'a>(configs: &'a [ConfigEntry], name: &str) -> Option<&'a str> {
 pub struct BrokerDefaults(BTreeMap<String, String>);
 
 impl BrokerDefaults {
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
     /// Remembers the values that one topic of the cluster inherits.
     pub fn learn(&mut self, configs: &[ConfigEntry]) {
         for entry in configs.iter().filter(|entry| entry.origin != ConfigOrigin::Topic) {
@@ -114,7 +118,7 @@ impl ConfigRules {
     fn must_be_set(&self, source: &ConfigEntry, remote: RemoteConfigs<'_>) -> bool {
         let (name, Some(value)) = (source.name.as_str(), source.value.as_deref()) else { return false };
         let loses = |at_target: &str| loses_records(name, value, at_target);
-        let default_loses = remote.defaults.0.get(name).map(|default| loses(default));
+        let default_loses = remote.defaults.get(name).map(loses);
         let current = remote.configs.and_then(|configs| configs.iter().find(|entry| entry.name == name));
         let Some((origin, current)) = current.and_then(|entry| Some((entry.origin, entry.value.as_deref()?)))
         else {
@@ -159,12 +163,12 @@ impl CleanupPolicy {
     }
 }
 
-fn decides_survival(name: &str) -> bool {
+pub(super) fn decides_survival(name: &str) -> bool {
     SURVIVAL_CONFIGS.contains(&name)
 }
 
 /// Whether a topic with the target's value removes records that one with the source's value keeps.
-fn loses_records(name: &str, source: &str, target: &str) -> bool {
+pub(super) fn loses_records(name: &str, source: &str, target: &str) -> bool {
     if name == CLEANUP_POLICY {
         let (source, target) = (CleanupPolicy::parse(source), CleanupPolicy::parse(target));
         return target.deletes && !source.deletes || target.compacts && !source.compacts;

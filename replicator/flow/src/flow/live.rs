@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use strait_replicator_core::selection::{FlowSelection, PatternError};
-use strait_replicator_core::topic_plan::TopicRules;
+use strait_replicator_core::topic_plan::{Pairing, TopicRules};
 
 use super::settings::{FlowSettings, Requests};
 use crate::configuration::{Flow, Problem};
@@ -22,6 +22,7 @@ pub(super) struct LiveFlow {
     /// A move has given the flow a role, so its source may have records that came from its target.
     pub(super) has_role: bool,
     pub(super) has_unsent_at_target: bool,
+    pub(super) pairing: Pairing,
 }
 
 /// Keys that can't be used.
@@ -46,6 +47,7 @@ impl LiveFlow {
             version: settings.version,
             has_role: settings.role_generation > 0,
             has_unsent_at_target: settings.has_unsent_at_target,
+            pairing: settings.pairing,
         })
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_core::topic_plan::Pairing;
 use tokio::sync::watch;
 
 use crate::configuration::Flow;
@@ -20,6 +21,7 @@ pub struct FlowSettings {
     pub role_generation: i64,
     /// A failover may have left records that exist only at the target, and nobody has decided about them yet.
     pub has_unsent_at_target: bool,
+    pub pairing: Pairing,
     /// Whether changes are known that the target keeps. Nothing is copied before.
     pub is_known: bool,
     /// Why they are not.
@@ -65,6 +67,7 @@ impl FlowSettings {
             restarted_at_ms: 0,
             role_generation: 0,
             has_unsent_at_target: false,
+            pairing: Pairing::default(),
             is_known: false,
             unreadable: None,
             version: 0,
@@ -104,7 +107,10 @@ pub(super) async fn outdated(
         if current.needs_restart(&newest) {
             return;
         }
-        if newest.flow != current.flow || newest.requests != current.requests {
+        if newest.flow != current.flow
+            || newest.requests != current.requests
+            || newest.pairing != current.pairing
+        {
             take_in(&newest);
         }
         current = newest;

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use strait_failover::role::{DerivedFlow, Role};
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_core::topic_plan::Pairing;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
@@ -68,6 +69,7 @@ pub struct DesiredFlow {
     /// That of the newest role with this flow's id, even if the flow does not inherit that role.
     role_generation: i64,
     has_unsent_at_target: bool,
+    pairing: Pairing,
     /// What was changed, by key.
     pub changed: Settings,
     pub(super) requests: Requests,
@@ -127,12 +129,25 @@ pub(super) fn desired(
             found.role = role.clone();
         }
     }
-    for (id, found) in &mut flows {
+    let pairings =
+        Vec::from_iter(flows.values().map(|found| pairing(found, flows.get(&found.flow.reversed().id()))));
+    for ((id, found), pairing) in flows.iter_mut().zip(pairings) {
+        found.pairing = pairing;
         found.role_generation = roles.get(id).map_or(0, |role| role.generation);
         found.has_unsent_at_target =
             roles.get(&found.flow.reversed().id()).is_some_and(Role::may_have_unsent);
     }
     flows
+}
+
+fn pairing(flow: &DesiredFlow, opposite: Option<&DesiredFlow>) -> Pairing {
+    match opposite {
+        Some(opposite) if flow.role.derived.is_some() || opposite.role.derived.is_some() => {
+            Pairing::TakingTurns { follows_failover: opposite.role.has_unsent }
+        }
+        Some(opposite) if !opposite.is_paused_by_user => Pairing::TwoWay,
+        _ => Pairing::OneWay,
+    }
 }
 
 pub(super) fn apply_role(flow: &mut Flow, role: &Role) {
@@ -180,6 +195,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         role: Role::default(),
         role_generation: 0,
         has_unsent_at_target: false,
+        pairing: Pairing::default(),
         requests: Requests::new(),
         restarted_at_ms: 0,
         problems: Vec::new(),
@@ -242,6 +258,7 @@ impl DesiredFlow {
             restarted_at_ms: self.restarted_at_ms,
             role_generation: self.role_generation,
             has_unsent_at_target: self.has_unsent_at_target,
+            pairing: self.pairing,
             is_known,
             ..FlowSettings::new(self.flow.clone())
         }

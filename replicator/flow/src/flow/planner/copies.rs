@@ -6,14 +6,12 @@ use std::time::Duration;
 
 use strait_client::ListOffsetsAt;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
-use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin};
+use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, MAX_COMPACTION_LAG, filler_lag_ms};
 use tokio::time::Instant;
 
 use super::{PlanError, Planner};
 use crate::state_topic::{Isolation, StateView};
 
-const MAX_COMPACTION_LAG: &str = "max.compaction.lag.ms";
-const SHORT_LAG_MS: i64 = 60_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(3);
 /// The lag also limits the span of timestamps in a segment, so a backlog would be cut into thousands of segments.
 const CAUGHT_UP_SECONDS: f64 = 10.0;
@@ -35,8 +33,7 @@ impl TopicsWithCopies {
             return;
         }
         let number = |entry: &ConfigEntry| entry.value.as_deref()?.parse::<i64>().ok();
-        let least_ms = configs.iter().find(|entry| entry.name == "min.compaction.lag.ms").and_then(number);
-        let lag_ms = SHORT_LAG_MS.max(least_ms.unwrap_or(0));
+        let lag_ms = filler_lag_ms(configs);
         if let Some(entry) = configs.iter_mut().find(|entry| entry.name == MAX_COMPACTION_LAG) {
             let lag_ms = number(entry).map_or(lag_ms, |own_ms| own_ms.min(lag_ms));
             (entry.value, entry.origin) = (Some(lag_ms.to_string()), ConfigOrigin::Topic);

@@ -1,10 +1,12 @@
 //! What REST, CLI and metrics are told of settings that differ.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use strait_replicator_core::topic_plan::{ConfigDrift, DriftKind};
 
 use super::Planner;
+use super::config_changes::Changes;
 use super::listing::Listing;
 use crate::clock::unix_ms;
 use crate::status::{ConfigState, ConfigStatus, ConfigsStatus};
@@ -12,7 +14,7 @@ use crate::status::{ConfigState, ConfigStatus, ConfigsStatus};
 /// Rows kept in memory; the totals count all.
 const ROWS: usize = 10_000;
 
-const ORIGINAL: &str = "this flow replicates back into the original topic, and Strait never changes the configs of an original topic";
+const ORIGINAL: &str = "the target has an original topic, which keeps its own value";
 
 /// What was found before settings are written.
 pub(super) struct Found {
@@ -21,8 +23,12 @@ pub(super) struct Found {
 }
 
 impl Planner {
-    /// Compares settings, once for each reading of them.
-    pub(super) fn find_drift(&mut self, listing: &Listing) -> Option<Found> {
+    /// Compares settings, once for each reading of them. The plan has `changes` for some remote topics.
+    pub(super) fn find_drift(
+        &mut self,
+        listing: &Listing,
+        changes: &BTreeMap<String, Changes>,
+    ) -> Option<Found> {
         let settings = &listing.settings;
         if settings.read_at() == self.compared {
             return None;
@@ -34,11 +40,10 @@ impl Planner {
             let (Some(source), Some(target)) = sides else { continue };
             found.topics += 1;
             let source = self.protecting_records(settings, source, remote);
-            let is_original = self.is_original(listing, topic, remote);
             let drift = self.context.rules.configs.drift(&source, target, self.set_by_flow(remote));
             let room = ROWS.saturating_sub(found.rows.len());
             found.rows.extend(
-                drift.into_iter().take(room).map(|drift| self.row(topic, remote, drift, is_original)),
+                drift.into_iter().take(room).map(|drift| self.row(topic, remote, drift, changes.get(remote))),
             );
         }
         Some(found)
@@ -53,11 +58,16 @@ impl Planner {
         }
     }
 
-    fn row(&self, topic: &str, remote: &str, drift: ConfigDrift, is_original: bool) -> ConfigStatus {
+    fn row(&self, topic: &str, remote: &str, drift: ConfigDrift, changes: Option<&Changes>) -> ConfigStatus {
+        let is_written = changes.is_some_and(|changes| changes.contains_key(&drift.name));
+        let mut reason = String::new();
         let state = match drift.kind {
-            DriftKind::Unsettled if is_original => ConfigState::Excluded,
+            _ if is_written => ConfigState::Written,
             DriftKind::Unsettled if !self.context.flow.sync_topic_configs => ConfigState::Off,
-            DriftKind::Unsettled => ConfigState::Written,
+            DriftKind::Unsettled => {
+                reason.push_str(ORIGINAL);
+                ConfigState::Excluded
+            }
             DriftKind::Excluded => ConfigState::Excluded,
             DriftKind::SetAtTarget => ConfigState::SetAtTarget,
             DriftKind::UnknownAtTarget => ConfigState::UnknownAtTarget,
@@ -69,7 +79,7 @@ impl Planner {
             source_value: drift.source,
             target_value: drift.target,
             state,
-            reason: if is_original { ORIGINAL.to_owned() } else { String::new() },
+            reason,
         }
     }
 

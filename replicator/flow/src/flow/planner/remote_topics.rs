@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_replicator_core::state_record::{Key, RemoteTopic, Value};
-use strait_replicator_core::topic_plan::SourceTopic;
+use strait_replicator_core::topic_plan::{ConfigOrigin, SourceTopic};
 
 use super::listing::Listing;
 use super::{PlanError, Planner};
@@ -33,7 +33,15 @@ impl Planner {
             let origins = listing.origins.of_copy(&self.context.source_cluster_id, name, remote_name);
             let at_target = listing.settings.at_target(remote_name);
             let (configs, before) = (configs.as_deref().unwrap_or_default(), self.set_by_flow(remote_name));
-            let settings = self.context.rules.configs.set_by_flow(configs, at_target, before);
+            let mut settings = self.context.rules.configs.set_by_flow(configs, at_target, before);
+            // The way back must not take a config that the target has refused for one that somebody has removed.
+            let is_set = |name: &String| {
+                at_target
+                    .into_iter()
+                    .flatten()
+                    .any(|entry| entry.name == *name && entry.origin == ConfigOrigin::Topic)
+            };
+            settings.retain(|name| self.unmade.reason(remote_name, name).is_none() || is_set(name));
             let remote = RemoteTopic { origins, settings };
             if self.context.remote_topics.get(remote_name) != Some(&remote) {
                 changed.push((remote_name.clone(), remote));

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{NewPartitions, NewTopic};
 use strait_replicator_core::topic_plan::{
-    ConfigEntry, RemoteConfigs, SourceTopic, TargetTopic, TopicAction, TopicConflict, plan,
+    ConfigEntry, Original, Pairing, RemoteConfigs, SourceTopic, TargetTopic, TopicAction, TopicConflict,
+    leave_foreign_values, plan,
 };
 use tracing::{error, warn};
 
@@ -38,7 +39,7 @@ impl Planner {
         if !is_first {
             return Ok(Vec::new());
         }
-        let drift = self.find_drift(listing);
+        let drift = self.find_drift(listing, &requests.alter);
         self.unmade.retain(&requests.alter.keys().cloned().collect());
         requests.create.retain(|topic| !self.withheld.contains_key(&topic.name));
         let mut touched = if may_create { self.create(listing, requests.create).await? } else { Vec::new() };
@@ -57,11 +58,11 @@ impl Planner {
         let follows_settings = self.context.shard.is_first() && self.context.flow.sync_topic_configs;
         let originals =
             sources.iter().filter(|source| self.is_original(listing, &source.name, &source.remote_name));
-        let originals: BTreeSet<&String> = originals.map(|source| &source.remote_name).collect();
+        let originals = BTreeMap::from_iter(originals.map(|source| (&source.remote_name, source)));
         let targets = sources.iter().filter_map(|source| {
             let remote = &source.remote_name;
             let topic = listing.target.topics.get(remote)?;
-            let follows_settings = follows_settings && !originals.contains(remote);
+            let follows_settings = follows_settings && !originals.contains_key(remote);
             let target = TargetTopic {
                 partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
                 configs: listing.settings.at_target(remote).filter(|_| follows_settings).map(<[_]>::to_vec),
@@ -71,6 +72,14 @@ impl Planner {
         });
         let targets: BTreeMap<String, TargetTopic> = targets.collect();
         let mut requests = Requests::default();
+        let mut untouched = BTreeSet::new();
+        for (remote, source) in originals {
+            match self.changes_of_original(listing, source) {
+                None => drop(untouched.insert(remote)),
+                Some(changes) if changes.is_empty() || !follows_settings => {}
+                Some(changes) => drop(requests.alter.insert(remote.clone(), changes)),
+            }
+        }
         self.conflicts.clear();
         for action in plan(sources, &targets, &self.context.rules) {
             match action {
@@ -78,7 +87,7 @@ impl Planner {
                     let name = remote_topic;
                     requests.create.push(NewTopic { name, partitions, replication_factor, configs });
                 }
-                TopicAction::Widen { remote_topic, from, to } if originals.contains(&remote_topic) => {
+                TopicAction::Widen { remote_topic, from, to } if untouched.contains(&remote_topic) => {
                     self.keep_partitions_of_original(&remote_topic, from, to);
                 }
                 TopicAction::Widen { remote_topic, to, .. } => {
@@ -95,6 +104,24 @@ impl Planner {
         requests
     }
 
+    /// Returns `None` if the flow must leave the original as it is, because clients have not moved from there to its copy.
+    fn changes_of_original(&self, listing: &Listing, source: &SourceTopic) -> Option<Changes> {
+        let (flow, settings) = (&self.context.flow, &listing.settings);
+        let Pairing::TakingTurns { follows_failover } = self.context.live.borrow().pairing else {
+            return None;
+        };
+        let copied = listing.origins.configs_set_by(&flow.reversed().id(), &source.name)?;
+        let original = Original {
+            configs: settings.at_target(&source.remote_name).unwrap_or_default(),
+            copied,
+            defaults: settings.target_defaults(),
+            may_shorten_retention: !follows_failover,
+            keeps_offsets: flow.keeps_offsets(&source.name),
+        };
+        let copy = settings.at_source(&source.name).unwrap_or_default();
+        Some(self.context.rules.configs.changes_of_original(copy, original))
+    }
+
     fn source_topic(&mut self, settings: &Settings, selected: &Selected<'_>) -> SourceTopic {
         let flow = self.context.flow.id();
         let said = &mut self.said;
@@ -109,7 +136,15 @@ impl Planner {
                 );
             }
         }));
-        let configs = configs.map(|configs| self.protecting_records(settings, &configs, &selected.remote));
+        let Selected { topic, remote } = selected;
+        let is_shared = *remote == topic.name && self.context.live.borrow().pairing == Pairing::TwoWay;
+        let configs = configs.map(|configs| {
+            let mut configs = self.protecting_records(settings, &configs, remote);
+            if let Some(at_target) = settings.at_target(remote).filter(|_| is_shared) {
+                leave_foreign_values(&mut configs, at_target, self.set_by_flow(remote));
+            }
+            configs
+        });
         SourceTopic {
             name: selected.topic.name.clone(),
             remote_name: selected.remote.clone(),
@@ -135,7 +170,7 @@ impl Planner {
         configs
     }
 
-    /// New partitions would change where producers of the original topic put each key, so an operator has to add them.
+    /// Producers may be working at the original topic, and new partitions would change where they put each key.
     fn keep_partitions_of_original(&mut self, topic: &str, partitions: i32, needed: i32) {
         if !self.context.shard.is_first() {
             return;
@@ -143,7 +178,7 @@ impl Planner {
         let target = &self.context.flow.target;
         let reason = format!(
             "partitions {partitions} to {} are not copied, because this flow replicates back into the original topic {topic} \
-             at {target}, and Strait never adds partitions to an original topic. Add them with `strait tools topic alter {topic} \
+             at {target}, and only a way back that a move has derived adds partitions there. Add them with `strait tools topic alter {topic} \
              --partitions {needed} --bootstrap HOST:PORT`, using a broker of {target}",
             needed - 1
         );

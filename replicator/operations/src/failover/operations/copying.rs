@@ -7,9 +7,7 @@ use futures_util::future::try_join_all;
 use strait_client::{ClientError, IsolationLevel};
 use strait_failover::operation::{Direction, Operation};
 use strait_failover::report::Findings;
-use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::cluster_id::stored_id;
 use strait_replicator_flow::flow::same_offsets::leader_ends;
 use tokio::time::Instant;
 
@@ -76,6 +74,9 @@ impl Steps {
                 leg.check_target_kept_copy(&self.context)
             );
             listed.and(kept_log).and(padded).and(kept_copy)?;
+            if self.takes_turns()? {
+                self.check_partition_counts(&leg).await?;
+            }
             return unchanged(format!(
                 "the copy has reached the end of {}",
                 counted(ends.len(), "partition")
@@ -93,10 +94,10 @@ impl Steps {
 
     pub(super) async fn catch_up(&self, direction: Direction) -> Tried {
         let leg = self.leg(direction).await?;
-        check_partition_counts(&leg).await?;
         leg.check_target_kept_copy(&self.context).await?;
         // The status cannot tell: it has only this worker's partitions, and shows no lag for a burst that has just arrived.
         let ends = leg.ends_to_copy().await?;
+        self.check_partition_counts(&leg).await?;
         let runs_elsewhere = self.context.status.runs_elsewhere(&leg.flow.id());
         let until_stored =
             Duration::from_millis(if runs_elsewhere { leg.flow.position_interval_ms } else { 0 });
@@ -182,29 +183,4 @@ async fn check_replicated(leg: &Leg, high_watermarks: &Offsets) -> Result<(), No
         ))),
         None => Ok(()),
     }
-}
-
-/// The reverse flow never adds partitions to an original topic, because that changes the partition of each key.
-async fn check_partition_counts(back: &Leg) -> Result<(), NotDone> {
-    let (topics, home) = (back.topics().await?, &back.flow.target);
-    let originals = back.target.refresh(None).await.map_err(|error| NotDone::at_cluster(home, &error))?;
-    let copies = back.source.metadata().await;
-    let home_id = stored_id(&back.target).await.unwrap_or_default();
-    let state = back.source_state().await?;
-    let origins = TopicOrigins::of_state(&state);
-    for topic in topics {
-        let original = back.remote_topic(&topic);
-        let (Some(there), Some(here)) = (copies.topics.get(&topic), originals.topics.get(&original)) else {
-            continue;
-        };
-        let needed = there.partitions.len();
-        if here.partitions.len() < needed && origins.is_copy_of(&topic, &home_id, &original) {
-            return Err(NotDone::lasting(format!(
-                "{topic} has more partitions at {} than {original} at {home}; add them with `strait tools topic alter {original} \
-                 --partitions {needed} --bootstrap HOST:PORT`, using a broker of {home}",
-                back.flow.source
-            )));
-        }
-    }
-    Ok(())
 }

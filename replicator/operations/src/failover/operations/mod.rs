@@ -116,6 +116,8 @@ mod switch_point;
 mod positions;
 // Clients that work outside the pair.
 mod third_cluster;
+// Partitions and configs that are on their way to the standby.
+mod topic_changes;
 // Where a group continues at the other side.
 mod translation;
 // Counting unsent records.

@@ -103,6 +103,7 @@ impl Steps {
             drop(timeout(VERDICT_LIMIT, Box::pin(with.readiness.show_if_ready(&id))).await);
         }
         if operation.closes_after(step) {
+            Box::pin(self.await_configs(direction, findings)).await;
             Box::pin(self.check_retention(findings)).await?;
             // The closing step repeats whatever fails here, and reports the error.
             let prepared = async {
