@@ -51,18 +51,19 @@ fn a_retention_that_was_raised_at_the_active_side_survives_every_move() -> Resul
     ensure!(code == Some(0), printed);
     admin::configure(&pair.west.kafka, "east.payments", &[])?;
 
-    println!("a move back is refused until the original keeps as much");
+    println!("the original follows its copy");
     keep(&pair.west, "east.orders", MONTH)?;
-    let fix = format!("strait tools topic alter orders --set retention.ms={MONTH}");
-    ensure!(run_move(&pair, "--to east --dry-run")?.1.contains(&fix));
-    refuse(&pair, "east", &fix)?;
-    keep(&pair.east, "orders", MONTH)?;
+    await_retention(&pair.east, "orders", MONTH)?;
     pass(&pair, "east", "")?;
 
-    println!("a failover passes, and the copy to the returned cluster waits");
+    await_retention(&pair.west, "east.orders", MONTH)?;
+
+    println!("a failover overtakes a change and passes, and the copy to the returned cluster waits");
     pass(&pair, "west", "")?;
+    pair.east.kafka.kill()?;
     keep(&pair.west, "east.orders", YEAR)?;
     pair.west.kafka.kill()?;
+    pair.east.kafka.restart()?;
     pass(&pair, "east", "--accept-loss")?;
     pair.east.write("orders", "b", 2, false)?;
     pair.west.kafka.restart()?;
