@@ -118,10 +118,12 @@ impl Round {
                     self.before_unsent.extend(
                         (self.last_unsent.get(&arrival) >= Some(&offset)).then_some(self.moves.len()),
                     );
+                    let has_commit = there.is_some_and(|there| {
+                        there.offsets.get(&arrival) == Some(&offset)
+                            && (has_members || there.metadata.get(&arrival) == reader.metadata.get(place))
+                    });
                     // Members that arrived after an earlier attempt have begun at the right offset.
-                    if there.and_then(|there| there.offsets.get(&arrival)) == Some(&offset)
-                        || has_members && was_moved
-                    {
+                    if has_commit || has_members && was_moved {
                         continue;
                     }
                     if has_members {
@@ -243,6 +245,18 @@ mod tests {
                 (round.moves[0].state.as_str(), offset, !round.held.is_empty()),
                 (state, committed, is_held)
             );
+        }
+    }
+
+    #[test]
+    fn an_equal_offset_is_committed_again_if_its_metadata_differs() {
+        for (metadata, has_members, is_committed) in
+            [(Some("old"), false, true), (Some("old"), true, false), (None, false, false)]
+        {
+            let metadata = BTreeMap::from_iter(metadata.map(|text| (place(), text.to_owned())));
+            let round =
+                add(Round::default(), Some(Reader { metadata, ..reader(7, has_members) }), at(7), None);
+            assert_eq!((!round.commits.is_empty(), round.held.len()), (is_committed, 0));
         }
     }
 

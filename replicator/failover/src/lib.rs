@@ -42,6 +42,10 @@ pub mod scope;
 pub mod returning_topics;
 // Which offsets a move commits for each group.
 pub mod group_round;
+// Which offsets at the standby are only copies.
+pub mod synced_group;
+// Which records a planned move deletes at its destination.
+pub mod erasure;
 // What the offset maps still say about the side at which groups arrive.
 pub mod arrival;
 // What groups have read again or skipped in a failover.

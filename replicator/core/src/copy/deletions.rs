@@ -6,7 +6,6 @@
 use std::collections::VecDeque;
 
 use super::ledger::PartitionLedger;
-use super::position::Position;
 use super::state_name::StateName;
 
 /// A partition remembers about this many deletions. One that follows another too closely is noted a little later.
@@ -61,17 +60,19 @@ impl PendingDeletions {
 
 /// Why no records of this partition are deleted at the target. The ledger alone does not tell: it has no entry for a loss that an
 /// operator has answered with a reset, and a later entry can replace one.
-pub fn deletion_obstacle(position: &Position, ledger: &PartitionLedger) -> Option<&'static str> {
-    let of_lost_log = [StateName::Truncated, StateName::Diverged, StateName::Recreated];
-    (position.outlives_source || ledger.losses().any(|loss| of_lost_log.contains(&loss.reason))).then_some(
+pub fn deletion_obstacle(outlives_source: bool, ledger: &PartitionLedger) -> Option<&'static str> {
+    (outlives_source || ledger.losses().any(|loss| is_of_lost_log(loss.reason))).then_some(
         "a log has lost records, or may have, so the remote partition may hold the only copy of some",
     )
 }
 
+/// Whether a loss with this reason means that a cluster has lost records which it once had.
+pub fn is_of_lost_log(reason: StateName) -> bool {
+    matches!(reason, StateName::Truncated | StateName::Diverged | StateName::Recreated)
+}
+
 #[cfg(test)]
 mod tests {
-    use strait_wire::ids::Uuid;
-
     use super::*;
     use crate::copy::Loss;
 
@@ -119,7 +120,6 @@ mod tests {
 
     #[test]
     fn a_lost_log_is_no_deletion() {
-        let position = Position::beginning_at(Uuid::ZERO, 0);
         for (reason, is_obstacle) in [
             (StateName::RetentionGap, false),
             (StateName::Refused, false),
@@ -129,7 +129,7 @@ mod tests {
         ] {
             let mut ledger = PartitionLedger::default();
             ledger.add(Loss::new(reason, (5, 9)), 0);
-            assert_eq!(deletion_obstacle(&position, &ledger).is_some(), is_obstacle, "{reason}");
+            assert_eq!(deletion_obstacle(false, &ledger).is_some(), is_obstacle, "{reason}");
         }
     }
 }

@@ -69,7 +69,9 @@ pub use acls::{
 };
 pub use copy::records_beyond;
 pub use emptied_source::is_source_emptied;
-pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
+pub use groups::{
+    GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, SyncedGroups, group_kind, offsets_in,
+};
 pub use hidden_topics::HiddenTopicSearch;
 pub use leftovers::Leftovers;
 pub use monitor::{MonitorContext, Monitored, monitor};

@@ -64,13 +64,20 @@ fn parse_all<'a, T: DeserializeOwned>(
     only_flow: Option<&str>,
     prefix: &str,
 ) -> Result<Vec<(&'a str, T)>, DamagedDocument> {
-    let notes = state.iter().filter_map(|record| {
+    parse_each(state, only_flow, prefix).collect()
+}
+
+pub(super) fn parse_each<'a, T: DeserializeOwned>(
+    state: &'a State,
+    only_flow: Option<&str>,
+    prefix: &str,
+) -> impl Iterator<Item = Result<(&'a str, T), DamagedDocument>> {
+    state.iter().filter_map(move |record| {
         let (Key::Setting { flow, name }, Value::Setting(setting)) = record else { return None };
         let is_wanted =
             only_flow.is_none_or(|only| only == flow) && name.strip_prefix(PREFIX)?.starts_with(prefix);
         is_wanted.then(|| Ok((flow.as_str(), parse_document(flow, name, &setting.value)?)))
-    });
-    notes.collect()
+    })
 }
 
 /// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.

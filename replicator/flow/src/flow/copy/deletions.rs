@@ -137,7 +137,7 @@ impl CopyTask {
         let position = copied.replicator.position();
         self.context
             .losses
-            .with_ledger(name, |ledger| deletion_obstacle(position, ledger))
+            .with_ledger(name, |ledger| deletion_obstacle(position.outlives_source, ledger))
             .map_or(Ok(()), Err)?;
         let Some(delay_ms) = self.context.flow.deletion_delay_ms(&name.topic) else { return Ok(None) };
         // The offset map begins behind the log start if the copy did, and then the remote partition has nothing to delete yet.

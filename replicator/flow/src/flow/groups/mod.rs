@@ -17,6 +17,8 @@ mod source_offsets;
 mod next_record;
 // One round over all groups, some at a time.
 mod sync_round;
+// Notes of the groups that were synced.
+mod synced;
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -53,6 +55,7 @@ pub use questions::{GroupOffsets, GroupQuestion, Groups, Side};
 use source_offsets::KnownTopic;
 pub use source_offsets::group_kind;
 use sync_round::{AtTarget, SyncRound};
+pub use synced::{SyncedGroups, offsets_in};
 
 /// The first round can come before the copy task has its partitions. It is then repeated after these delays, and not a whole interval later.
 const EARLY_REPEATS: [Duration; 3] =
@@ -129,7 +132,10 @@ pub(super) struct GroupTask {
     known_topics: RefCell<HashMap<String, KnownTopic>>,
     /// What the last pass found.
     found: watch::Sender<Arc<GroupSnapshot>>,
+    /// `None` until they are read.
+    synced: Option<SyncedGroups>,
     last_failure: LastFailure,
+    last_note_failure: LastFailure,
 }
 
 impl GroupTask {
@@ -160,7 +166,9 @@ impl GroupTask {
             topics,
             publisher,
             found,
+            synced: None,
             last_failure: LastFailure::default(),
+            last_note_failure: LastFailure::default(),
             context,
         })
     }
@@ -242,7 +250,7 @@ impl GroupTask {
         self.context.translator.begin_round();
         let SyncRound { found, target_error, .. } = self.pass_over(&Groups::All, at_target).await?;
         let mut found = Arc::new(found);
-        self.found.send_replace(Arc::clone(&found));
+        let earlier = self.found.send_replace(Arc::clone(&found));
         if let Some(error) = target_error {
             return Err(error);
         }
@@ -252,6 +260,18 @@ impl GroupTask {
             std::mem::swap(&mut flow.groups, &mut found);
             flow.groups_error = None;
         });
+        if commits && self.owns_flow() {
+            let found = Arc::clone(&self.found.borrow());
+            // The offsets are synced even without the notes.
+            match self.note_synced(&earlier, &found).await {
+                Ok(()) => drop(self.last_note_failure.end()),
+                Err(error) => {
+                    if let Some(error) = self.last_note_failure.news(&error) {
+                        warn!(flow = %self.context.flow.id(), error, "failed to note which consumer groups are synced, retrying");
+                    }
+                }
+            }
+        }
         Ok(groups)
     }
 }

@@ -23,6 +23,12 @@ mod copying;
 mod compared_logs;
 // Topics that were deleted at one side.
 mod deleted_topics;
+// Offsets of groups that were deleted at the active side.
+mod deleted_offsets;
+// What a planned move deletes at its destination.
+mod deletions;
+// Records that were erased at the active side.
+mod erased_records;
 // What operations tell the instances of a gateway.
 mod directives;
 // What a drill adds to an operation.

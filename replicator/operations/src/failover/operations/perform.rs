@@ -40,6 +40,10 @@ impl Steps {
         if step == Step::CloseSource && operation.kind != OperationKind::Failover {
             self.restore_selection().await?;
         }
+        if matches!(step, Step::RunFlow | Step::RunReverse) && operation.state == OperationState::Running {
+            let starting = if step == Step::RunFlow { Direction::Forward } else { Direction::Back };
+            Box::pin(self.hand_over_synced_groups(starting, findings)).await;
+        }
         let gateway = || GatewaySteps::new(self, left);
         let done = match step {
             Step::Check => self.check(with, findings).await,
@@ -102,9 +106,15 @@ impl Steps {
             let id = if step == Step::RunFlow { flow.id() } else { flow.reversed().id() };
             drop(timeout(VERDICT_LIMIT, Box::pin(with.readiness.show_if_ready(&id))).await);
         }
+        if is_last && operation.kind == OperationKind::Failover {
+            drop(
+                timeout(self.scale().apply(SHORT_LIMIT), Box::pin(self.note_log_starts(Side::Target))).await,
+            );
+        }
         if operation.closes_after(step) {
             Box::pin(self.await_configs(direction, findings)).await;
             Box::pin(self.check_retention(findings)).await?;
+            Box::pin(self.prepare_deletions(direction, findings)).await?;
             // The closing step repeats whatever fails here, and reports the error.
             let prepared = async {
                 tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))
@@ -191,8 +201,10 @@ impl Steps {
 
     /// Consumers that were sent away arrive as soon as the other side is open, so their offsets have to be there before.
     async fn drain_for_clients(&self, direction: Direction, findings: &mut Findings) -> Tried {
-        let drained = self.drain(direction).await?;
+        let (drained, absent) = tokio::join!(self.drain(direction), Box::pin(self.absent(direction)));
+        let drained = drained?;
         deleted_topics::mark_leftovers(self, findings).await?;
+        let drained = Box::pin(self.delete(absent?, drained, findings)).await?;
         let side = if direction == Direction::Forward { Side::Source } else { Side::Target };
         let drained =
             with_schemas(drained, self.copy_schemas(side, self.asked.options.force, findings).await)?;

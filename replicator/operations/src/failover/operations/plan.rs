@@ -179,6 +179,9 @@ impl FailoverOperations {
             warnings.extend(differences::remaining(retention.found.into_iter().chain(listed)));
             warnings.extend(retention.unknown);
         }
+        if refused.is_none() && matches!(asked.kind, OperationKind::Promote | OperationKind::Failback) {
+            warnings.extend(Box::pin(Steps::new(self.context.clone(), &scoped).preview_deletions()).await);
+        }
         if refused.is_none() && asked.kind.leaves() == Side::Target && !self.is_copied_back(&known) {
             warnings.extend(self.warning_of_new_cluster(&scoped, &known).await);
         }

@@ -78,7 +78,7 @@ impl Steps {
     pub(super) async fn check_reverse_keeps_retention(&self, findings: &mut Findings) -> Result<(), NotDone> {
         let leg = self.reading_leg(Direction::Back).await?;
         let (id, rules) = (leg.flow.id(), leg.flow.config_rules().map_err(NotDone::lasting)?);
-        // An original topic has no such record, and no flow changes its configs.
+        // An original topic has no such record, and after a failover no flow shortens its retention.
         let set_by_flow =
             BTreeMap::from_iter(leg.target_state().await?.iter().filter_map(|record| match record {
                 (Key::RemoteTopic { flow, remote_topic, .. }, Value::RemoteTopic(remote)) if *flow == id => {

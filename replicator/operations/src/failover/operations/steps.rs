@@ -22,7 +22,7 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, application_topics, remote_set, selection_of};
+use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
 use super::seating::Seating;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
@@ -59,6 +59,8 @@ pub(super) struct Steps {
     pub(super) offset_maps: OffsetMaps,
     /// The landings of the offsets that precede the offset map. Each is sought only once.
     pub(super) earlier_landings: Mutex<BTreeMap<(Place, i64), Landing>>,
+    /// The log starts of the active side before which a planned move has found nothing to delete.
+    pub(super) expired_starts: Mutex<Offsets>,
     pub(super) roll: Roll,
     pub(super) seating: Seating,
 }
@@ -82,6 +84,7 @@ impl Steps {
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
             earlier_landings: Mutex::default(),
+            expired_starts: Mutex::default(),
             roll: Roll::default(),
             seating: Seating::default(),
         }
