@@ -79,6 +79,15 @@ pub fn delete(kafka: &Kafka, topic: &str) -> Result<()> {
     })
 }
 
+/// Deletes a group without members, with its offsets.
+pub fn delete_group(kafka: &Kafka, group: &str) -> Result<()> {
+    let admin = Admin::of(kafka)?;
+    for outcome in admin.runtime.block_on(admin.client.delete_groups(&[group], &admin.options))? {
+        outcome.map_err(|(name, code)| anyhow!("deleting {name}: {code}"))?;
+    }
+    Ok(())
+}
+
 /// Deletes all groups, and all topics other than those of Kafka's coordinators.
 pub(crate) fn delete_everything(kafka: &Kafka) -> Result<()> {
     let admin = Admin::of(kafka)?;

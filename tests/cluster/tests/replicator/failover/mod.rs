@@ -8,6 +8,8 @@ mod approvals;
 mod aside;
 // Loss and replay of reports, counted again.
 mod counts;
+// Records and groups that were deleted at the active side.
+mod deletions;
 // Each kind of drill, by its command.
 mod drills;
 // Flows along which a gateway cannot move its clients.
