@@ -56,6 +56,8 @@ pub(crate) enum Symptom {
     OffsetReused,
     GroupSkipped,
     GroupLostOffset,
+    /// After a planned move, a group has an offset that it had not had at the side that it left.
+    DeletedOffsetReturned,
     /// Consumers were sent to a cluster before their offsets had arrived there.
     GroupSentEarly,
     PermissionsChanged,

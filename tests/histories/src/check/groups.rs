@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::reports::Reports;
-use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names};
+use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names, written_name};
 use crate::history::{Group, Site, Topic};
 
 /// The logs that the group reads at `site`, each with its records before and from the committed offset.
@@ -99,6 +99,33 @@ pub(crate) fn check_start_of_read(
             )
         })
     })
+}
+
+/// The offsets that exist only at `destination`. Without the circumstances below, only a deletion at the active side explains one.
+pub(super) fn deleted_offsets(facts: &Facts, destination: Site) -> Vec<(Group, LogId)> {
+    use Circumstance::*;
+    if [Failover, Damage, Days, DeletedTopic, Edit, Recopy, TwoWay, Graph]
+        .into_iter()
+        .any(|one| facts.has(one))
+    {
+        return Vec::new();
+    }
+    let is_deleted = |(group, log): &&(Group, LogId)| {
+        let Some(topic) = Topic::named(&log.name).filter(|_| log.site == destination) else { return false };
+        let site = facts.topics[&topic].consumers_at;
+        let active = LogId { site, name: written_name(facts, site, topic), partition: log.partition };
+        !facts.committed.contains_key(&(*group, active))
+    };
+    facts.committed.keys().filter(is_deleted).cloned().collect()
+}
+
+/// Checks a planned move that has passed, before which these offsets had been `deleted`.
+pub(super) fn returned_offset(facts: &Facts, deleted: &[(Group, LogId)]) -> Option<Failure> {
+    let has_moved = |log: &LogId| {
+        Topic::named(&log.name).is_some_and(|topic| facts.topics[&topic].consumers_at == log.site)
+    };
+    let (group, log) = deleted.iter().find(|one| facts.committed.contains_key(one) && has_moved(&one.1))?;
+    Some(Failure::new(Symptom::DeletedOffsetReturned, format!("{group} has an offset in {log} again")))
 }
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::answers::PartitionAccount;
 use super::excuses::SHORT_JUMP;
-use super::groups::{requested_repeats, rereads, rereads_before_cleanup, stands_before_copy};
+use super::groups::{
+    deleted_offsets, requested_repeats, rereads, rereads_before_cleanup, returned_offset, stands_before_copy,
+};
 use super::reports::Reports;
 use super::routes::{carries, routes};
 use super::verdict::{are_logs_right, check_destination};
@@ -36,6 +38,8 @@ pub(crate) struct BeforeMove {
     rereads: BTreeMap<(Group, Topic), (usize, usize)>,
     /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
     unsent: BTreeSet<RecordId>,
+    /// The offsets at the destination that were deleted where the groups work.
+    deleted_offsets: Vec<(Group, LogId)>,
 }
 
 impl BeforeMove {
@@ -82,6 +86,7 @@ impl BeforeMove {
                 && facts.status.flows.iter().all(|(_, flow)| flow.next_operation().is_none()),
             rereads: facts.readers.keys().map(at_home).collect(),
             unsent,
+            deleted_offsets: deleted_offsets(facts, asked.destination()),
         }
     }
 
@@ -128,6 +133,7 @@ impl BeforeMove {
             }),
             gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
             (has_passed && is_planned).then(|| check_destination(facts, self.asked)).flatten(),
+            returned_offset(facts, &self.deleted_offsets).filter(|_| has_passed && is_planned),
             self.unsent_count(facts, report),
             self.reread_count(facts, report),
             report.findings.partitions.iter().find_map(|account| self.wrong_account(facts, report, account)),

@@ -1,6 +1,6 @@
 //! Which logs are copies of which, and under which names applications use a topic at each cluster.
 
-use super::{Facts, LogId};
+use super::{Circumstance, Facts, LogId};
 use crate::history::{Flow, Move, Naming, Operation, Pair, Site, Topic};
 
 /// `to` should have every record that `from` has.
@@ -49,10 +49,16 @@ pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
     routes
 }
 
-/// The first partition of each topic from which a flow that is its target's only feed copies now, with that of the remote topic.
+/// The first partition of each topic from which a flow that is its target's only feed, or its way back, copies now, with that of its copy.
 pub(crate) fn copied_topics(facts: &Facts) -> Vec<(LogId, LogId)> {
     let is_copied = |route: &Route<'_>| {
-        facts.setup.is_only_feed(route.pair()) && route.from.partition == 0 && facts.moved.is_empty()
+        // After a failover, the standby may rightly keep a longer retention.
+        let is_from_clients = Topic::named(&route.from.name)
+            .is_some_and(|topic| facts.topics[&topic].producers_at == route.from.site)
+            && !facts.has(Circumstance::Failover);
+        facts.setup.is_only_feed(route.flow.pair)
+            && route.from.partition == 0
+            && (facts.moved.is_empty() || is_from_clients)
     };
     routes(facts).into_iter().filter(is_copied).map(|route| (route.from, route.to)).collect()
 }

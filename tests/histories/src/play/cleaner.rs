@@ -30,7 +30,7 @@ pub(super) async fn await_cleaner(stage: &mut Stage, flow: Pair) -> Result<()> {
     Ok(())
 }
 
-/// Strait does not change the configs of an original topic, so readiness leaves this to the operator.
+/// Strait gives an original topic none of its own overrides, so readiness leaves this to the operator.
 pub(super) async fn shorten_lag_of_original(stage: &mut Stage, flow: Pair) -> Result<()> {
     let is_way_back = stage.facts().setup.flow(flow).is_none();
     let Some(admin) = stage.world.admin(flow.target).filter(|_| is_way_back).cloned() else { return Ok(()) };

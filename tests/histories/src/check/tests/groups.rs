@@ -165,3 +165,18 @@ fn a_group_becomes_unknown_again_only_if_its_last_commit_has_expired() {
         assert_eq!(facts.readers[&(Group::Search, Topic::Orders)].known_since.is_some(), is_known);
     }
 }
+
+#[test]
+fn an_offset_that_was_deleted_must_not_return_with_a_move() {
+    use crate::check::groups::{deleted_offsets, returned_offset};
+    for (is_deleted, stays, has_returned) in [(true, true, true), (true, false, false), (false, true, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        let offset_at = |site| ((Group::Billing, log_id(site, Topic::Orders)), 1);
+        facts.committed.extend([offset_at(West)].into_iter().chain((!is_deleted).then(|| offset_at(East))));
+        let deleted = deleted_offsets(&facts, West);
+        move_clients(&mut facts, Topic::Orders);
+        facts.committed.retain(|_, _| stays);
+        assert_eq!(returned_offset(&facts, &deleted).is_some(), has_returned, "{is_deleted}, {stays}");
+    }
+}
