@@ -50,7 +50,7 @@ pub struct Facts {
     pub gone: Range<i64>,
     /// The first record that is too young to have expired at the active side.
     pub first_young: Option<i64>,
-    /// The first record that may never have been at the active side, and that nobody has given up.
+    /// The first record that may never have been at the active side.
     pub first_uncopied: Option<i64>,
     pub retention: Retention,
     /// The active side has lost records, or may have.
@@ -74,27 +74,31 @@ pub enum Obstacle {
     Uncopied,
 }
 
-impl Obstacle {
-    /// Whether the records are known to have been erased for the applications that move, so that the move must not pass.
-    pub fn leaves_erased_records(self) -> bool {
-        matches!(self, Self::Archive | Self::Uncopied)
-    }
+/// What becomes of the records that the active side no longer has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Verdict {
+    /// The move deletes the records below this offset.
+    pub until: i64,
+    /// Why it does not delete the others, if there are any.
+    pub obstacle: Option<Obstacle>,
 }
 
 impl Facts {
-    /// Whether the move deletes [`Self::gone`]; `None` if retention explains why the active side lacks these records.
-    pub fn verdict(&self) -> Option<Result<(), Obstacle>> {
+    /// Returns `None` if retention explains why the active side lacks these records.
+    pub fn verdict(&self) -> Option<Verdict> {
+        let Range { start, end } = self.gone;
         let first_young = self.first_young.filter(|offset| self.gone.contains(offset))?;
         let obstacles = [
             (self.has_lost_log, Obstacle::LostLog),
             (self.retention.has_size_limit, Obstacle::SizeLimit),
             (self.is_shared, Obstacle::Shared),
-            (self.retention.is_archive && first_young > self.gone.start, Obstacle::Archive),
-            (self.first_uncopied.is_some_and(|offset| offset < self.gone.end), Obstacle::Uncopied),
+            (self.retention.is_archive && first_young > start, Obstacle::Archive),
         ];
-        Some(
-            obstacles.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, obstacle)| Err(obstacle)),
-        )
+        if let Some((_, obstacle)) = obstacles.into_iter().find(|(applies, _)| *applies) {
+            return Some(Verdict { until: start, obstacle: Some(obstacle) });
+        }
+        let until = self.first_uncopied.map_or(end, |offset| offset.clamp(start, end));
+        Some(Verdict { until, obstacle: (until < end).then_some(Obstacle::Uncopied) })
     }
 }
 
@@ -106,28 +110,34 @@ mod tests {
 
     #[test]
     fn only_erased_records_are_deleted_and_only_if_nothing_else_goes_with_them() {
-        type Case = (fn(&mut Facts), Option<Result<(), Obstacle>>);
-        let cases: [Case; 12] = [
-            (|_| {}, Some(Ok(()))),
-            (|facts| facts.first_young = Some(49), Some(Ok(()))),
+        use Obstacle::{Archive, LostLog, Shared, SizeLimit, Uncopied};
+        type Case = (fn(&mut Facts), Option<(i64, Option<Obstacle>)>);
+        let cases: [Case; 13] = [
+            (|_| {}, Some((50, None))),
+            (|facts| facts.first_young = Some(49), Some((50, None))),
             (|facts| facts.first_young = Some(50), None),
             (|facts| facts.first_young = None, None),
-            (|facts| facts.gone = 10..10, None),
-            (|facts| facts.has_lost_log = true, Some(Err(Obstacle::LostLog))),
-            (|facts| facts.retention.has_size_limit = true, Some(Err(Obstacle::SizeLimit))),
-            (|facts| facts.is_shared = true, Some(Err(Obstacle::Shared))),
-            (|facts| facts.retention.is_archive = true, Some(Ok(()))),
+            (|facts| facts.gone.end = 5, None),
+            (|facts| facts.has_lost_log = true, Some((10, Some(LostLog)))),
+            (|facts| facts.retention.has_size_limit = true, Some((10, Some(SizeLimit)))),
+            (|facts| facts.is_shared = true, Some((10, Some(Shared)))),
+            (|facts| facts.retention.is_archive = true, Some((50, None))),
             (
                 |facts| (facts.retention.is_archive, facts.first_young) = (true, Some(11)),
-                Some(Err(Obstacle::Archive)),
+                Some((10, Some(Archive))),
             ),
-            (|facts| facts.first_uncopied = Some(49), Some(Err(Obstacle::Uncopied))),
-            (|facts| facts.first_uncopied = Some(50), Some(Ok(()))),
+            (|facts| facts.first_uncopied = Some(3), Some((10, Some(Uncopied)))),
+            (|facts| facts.first_uncopied = Some(49), Some((49, Some(Uncopied)))),
+            (|facts| facts.first_uncopied = Some(50), Some((50, None))),
         ];
         for (change, expected) in cases {
             let mut facts = Facts { gone: 10..50, first_young: Some(10), ..Facts::default() };
             change(&mut facts);
-            assert_eq!(facts.verdict(), expected, "{facts:?}");
+            assert_eq!(
+                facts.verdict().map(|verdict| (verdict.until, verdict.obstacle)),
+                expected,
+                "{facts:?}"
+            );
         }
     }
 

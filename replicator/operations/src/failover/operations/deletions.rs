@@ -12,7 +12,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::time::timeout;
 
 use super::deleted_offsets::{self, GroupPlaces};
-use super::erased_records::Erasures;
+use super::erased_records::{Erasures, Look};
 use super::outcome::{Done, NotDone, counted};
 use super::progress::{Leg, Offsets, Place, listed, losses_in, named};
 use super::steps::{LISTING_LIMIT, Steps};
@@ -62,8 +62,10 @@ impl Steps {
         let direction = self.asked.kind.leaves().outgoing();
         let previewing = async {
             let Absent { leg, offsets, log_starts } = self.absent(direction).await?;
-            let (groups, erasures) =
-                (self.deleted_offsets(&leg, &offsets).await?, self.erasures(direction, &log_starts).await?);
+            let (groups, erasures) = (
+                self.deleted_offsets(&leg, &offsets).await?,
+                self.erasures(direction, &log_starts, Look::AtOffsets).await?,
+            );
             let deleted =
                 describe_records(&leg, &erasures.deleted).into_iter().chain(describe_groups(&leg, &groups));
             let kept =
@@ -93,8 +95,15 @@ impl Steps {
             let (noted, tested) = tokio::join!(arriving, self.test_deletions(direction, findings));
             tested.and(noted)
         };
+        let read = async || self.only_copies_until.lock().await.values().sum::<i64>();
+        let read_before = read().await;
         match timeout(self.scale().apply(LISTING_LIMIT), Box::pin(preparing)).await {
             Ok(Err(refusal)) if refusal.is_lasting => Err(refusal),
+            // Clients need not wait while a long log is read.
+            Err(_) if read().await > read_before => {
+                Err(NotDone::not_yet("Strait is reading the erased records at the destination")
+                    .at(read().await))
+            }
             _ => Ok(()),
         }
     }
@@ -102,7 +111,8 @@ impl Steps {
     async fn test_deletions(&self, direction: Direction, findings: &mut Findings) -> Result<(), NotDone> {
         let leg = self.leg(direction).await?;
         leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
-        let Erasures { deleted, .. } = self.erasures(direction, &self.moved_starts(&leg).await?).await?;
+        let Erasures { deleted, .. } =
+            self.erasures(direction, &self.moved_starts(&leg).await?, Look::AtLogs).await?;
         // Nothing lies before a log start, so this only tests the permission.
         let starts = Vec::from_iter(deleted.into_iter().map(|(place, gone)| (place, gone.start)));
         self.delete_records(&leg, &starts, findings).await.map(drop)
@@ -116,8 +126,10 @@ impl Steps {
         findings: &mut Findings,
     ) -> Result<Done, NotDone> {
         let (Absent { leg, offsets, log_starts }, direction) = (absent, self.asked.kind.leaves().outgoing());
-        let (mut groups, Erasures { mut deleted, kept }) =
-            tokio::try_join!(self.deleted_offsets(&leg, &offsets), self.erasures(direction, &log_starts))?;
+        let (mut groups, Erasures { mut deleted, kept }) = tokio::try_join!(
+            self.deleted_offsets(&leg, &offsets),
+            self.erasures(direction, &log_starts, Look::AtLogs)
+        )?;
         let ends = Vec::from_iter(deleted.iter().map(|(place, gone)| (place.clone(), gone.end)));
         for place in self.delete_records(&leg, &ends, findings).await? {
             deleted.remove(&place);
@@ -130,8 +142,7 @@ impl Steps {
             ));
         }
         for (obstacle, offsets) in kept {
-            let note = if obstacle.leaves_erased_records() { Findings::note_gap } else { Findings::note };
-            note(findings, describe_kept(&leg, obstacle, &offsets));
+            findings.note(describe_kept(&leg, obstacle, &offsets));
         }
         for what in describe_records(&leg, &deleted).into_iter().chain(describe_groups(&leg, &groups)) {
             done.found = format!("{}; deleted {what}", done.found);

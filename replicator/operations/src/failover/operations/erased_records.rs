@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
-use strait_failover::erasure::{Facts, Obstacle, Retention};
+use strait_failover::erasure::{Facts, Obstacle, Retention, Verdict};
 use strait_failover::operation::{Direction, Side};
 use strait_replicator_core::group::landing::Landing;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_core::topic_plan::SURVIVAL_CONFIGS;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::CopiedPartition;
+use strait_replicator_flow::partition_reader::first_in;
 
 use super::deletions::LostLogs;
 use super::outcome::NotDone;
@@ -26,6 +28,15 @@ const STARTS_AT_ARRIVAL: &Document<BTreeMap<String, BTreeMap<i32, i64>>> =
     &Document::new("log-starts-at-arrival");
 /// The brokers judge the age of a record by their own clocks.
 const CLOCK_TOLERANCE_MS: i64 = 60_000;
+/// The search for other writers' records notes its progress after so many offsets.
+const READ_OFFSETS: i64 = 10_000;
+
+/// Only the logs show the records of other writers. A dry run has no time to read them, so it may count too many.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Look {
+    AtOffsets,
+    AtLogs,
+}
 
 /// The offsets at the destination that the active side no longer has, by the names of their partitions at the destination.
 #[derive(Default)]
@@ -72,7 +83,12 @@ impl Steps {
     }
 
     /// Judges the partitions that have these log `starts` at the active side.
-    pub(super) async fn erasures(&self, direction: Direction, starts: &Offsets) -> Result<Erasures, NotDone> {
+    pub(super) async fn erasures(
+        &self,
+        direction: Direction,
+        starts: &Offsets,
+        look: Look,
+    ) -> Result<Erasures, NotDone> {
         let mut erasures = Erasures::default();
         if starts.is_empty() {
             return Ok(erasures);
@@ -109,19 +125,49 @@ impl Steps {
                 first_uncopied(facts.gone.start, copies_begin.get(&place).copied(), sent, is_filtered);
             facts.has_lost_log = lost.places.contains(&place);
             facts.is_shared = fed.contains(&arrival.0) || sent.is_some() && !takes_turns;
-            match facts.verdict() {
-                Some(Ok(())) => drop(erasures.deleted.insert(arrival, facts.gone)),
-                Some(Err(obstacle)) => {
-                    erasures
-                        .kept
-                        .entry(obstacle)
-                        .or_default()
-                        .insert(arrival, facts.gone.end - facts.gone.start);
-                }
-                None => {}
+            let may_delete = facts.verdict().is_some_and(|verdict| verdict.until > facts.gone.start);
+            // With equal offsets, another writer's record would have shifted the copy.
+            if look == Look::AtLogs && may_delete && !leg.flow.keeps_offsets(&place.0) {
+                let sent = sent.map_or(0..0, |sent| sent.begin.source..sent.end.source);
+                let foreign = self.first_foreign(&translation, &place, facts.gone.clone(), sent).await?;
+                facts.first_uncopied = facts.first_uncopied.into_iter().chain(foreign).min();
             }
+            let Some(Verdict { until, obstacle }) = facts.verdict() else { continue };
+            if let Some(obstacle) = obstacle {
+                erasures.kept.entry(obstacle).or_default().insert(arrival.clone(), facts.gone.end - until);
+            }
+            erasures.deleted.extend((until > facts.gone.start).then_some((arrival, facts.gone.start..until)));
         }
         Ok(erasures)
+    }
+
+    /// The first of the `gone` records that no flow has written to the destination or `sent` from there. What an earlier call has read is
+    /// not read again.
+    async fn first_foreign(
+        &self,
+        translation: &Translation,
+        place: &Place,
+        gone: Range<i64>,
+        sent: Range<i64>,
+    ) -> Result<Option<i64>, NotDone> {
+        let copies = Arc::new(translation.opposite.producers_at_source().await?);
+        let reader = translation.out.target_reader(place).committed().without(copies);
+        let mut next =
+            self.only_copies_until.lock().await.get(place).map_or(gone.start, |known| gone.start.max(*known));
+        while next < gone.end {
+            if sent.contains(&next) {
+                next = sent.end;
+                continue;
+            }
+            let end =
+                if next < sent.start { gone.end.min(sent.start) } else { gone.end }.min(next + READ_OFFSETS);
+            if let Some(record) = first_in(&reader, next..end).await.map_err(NotDone::not_yet)? {
+                return Ok(Some(record.offset));
+            }
+            next = end;
+            self.only_copies_until.lock().await.insert(place.clone(), next);
+        }
+        Ok(None)
     }
 }
 
@@ -203,18 +249,16 @@ fn first_uncopied(
     if begin.is_none_or(|begin| start < begin) {
         return Some(start);
     }
-    let sent = sent.filter(|sent| start < sent.end.source)?;
-    let open = sent.losses.iter().filter(|loss| loss.1 >= start && !sent.accepted_losses.contains(loss));
-    open.map(|(first, _)| *first).chain(is_filtered.then_some(start)).min()
+    let sent = sent?;
+    let left_out = sent.losses.iter().filter(|(_, last)| *last >= start).map(|(first, _)| *first);
+    left_out.chain((is_filtered && start < sent.end.source).then_some(start)).min()
 }
 
 /// The topics of the destination into which another flow has copied.
 async fn fed_by_others(leg: &Leg) -> Result<BTreeSet<String>, NotDone> {
-    let (source_id, state) = (leg.source_id().await?, leg.target_state().await?);
+    let (id, state) = (leg.flow.id(), leg.target_state().await?);
     let fed = state.iter().filter_map(|(key, _)| match key {
-        Key::Feed { remote_topic, source_cluster_id, .. } if *source_cluster_id != source_id => {
-            Some(remote_topic.clone())
-        }
+        Key::Feed { flow, remote_topic, .. } if *flow != id => Some(remote_topic.clone()),
         _ => None,
     });
     Ok(fed.collect())

@@ -61,6 +61,8 @@ pub(super) struct Steps {
     pub(super) earlier_landings: Mutex<BTreeMap<(Place, i64), Landing>>,
     /// The log starts of the active side before which a planned move has found nothing to delete.
     pub(super) expired_starts: Mutex<Offsets>,
+    /// Below these offsets, it has found only copies among the erased records at its destination.
+    pub(super) only_copies_until: Mutex<Offsets>,
     pub(super) roll: Roll,
     pub(super) seating: Seating,
 }
@@ -85,6 +87,7 @@ impl Steps {
             offset_maps: OffsetMaps::default(),
             earlier_landings: Mutex::default(),
             expired_starts: Mutex::default(),
+            only_copies_until: Mutex::default(),
             roll: Roll::default(),
             seating: Seating::default(),
         }

@@ -64,3 +64,18 @@ fn what_a_standby_has_lost_is_no_deletion() -> Result<()> {
     assert_eq!(pair.east.values("orders")?.len(), 10);
     Ok(())
 }
+
+#[test]
+fn a_move_deletes_no_record_that_only_its_destination_has() -> Result<()> {
+    let pair = Pair::start(Authorizer::None)?;
+    await_records(&pair.west, "east.orders", 10)?;
+    pair.west.write("east.orders", "stray", 1, false)?;
+    pair.east.write("orders", "b", 10, false)?;
+    await_records(&pair.west, "east.orders", 21)?;
+    erase(&pair.east, "orders", 7)?;
+    let (code, printed) = run_move(&pair, "--to west")?;
+    ensure!(printed.contains("Move consumers to west now"), "{code:?}: {printed}");
+    let left = pair.west.values("east.orders")?;
+    ensure!(left.len() == 16 && left.contains("stray0"), "{left:?}");
+    Ok(())
+}
