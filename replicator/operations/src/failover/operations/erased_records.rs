@@ -126,8 +126,8 @@ impl Steps {
             facts.has_lost_log = lost.places.contains(&place);
             facts.is_shared = fed.contains(&arrival.0) || sent.is_some() && !takes_turns;
             let may_delete = facts.verdict().is_some_and(|verdict| verdict.until > facts.gone.start);
-            // With equal offsets, another writer's record would have shifted the copy.
-            if look == Look::AtLogs && may_delete && !leg.flow.keeps_offsets(&place.0) {
+            // With equal offsets, another writer's record would have shifted the copy, unless a failover has left it behind.
+            if look == Look::AtLogs && may_delete && (sent.is_some() || !leg.flow.keeps_offsets(&place.0)) {
                 let sent = sent.map_or(0..0, |sent| sent.begin.source..sent.end.source);
                 let foreign = self.first_foreign(&translation, &place, facts.gone.clone(), sent).await?;
                 facts.first_uncopied = facts.first_uncopied.into_iter().chain(foreign).min();
