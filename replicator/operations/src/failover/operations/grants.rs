@@ -218,7 +218,11 @@ impl Steps {
     /// If a failover replaces a failback or a reverse before clients have left the target, returns the Write permissions which that
     /// operation has removed there. The permissions of the source are older than the clients' stay, so they must not be granted again.
     pub(super) fn revoked_during_stay(&self) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
-        let Some(interrupted) = self.asked.interrupted_return() else { return Ok(None) };
+        // A failback can replace a reverse too, but it opens the source.
+        let is_failover = self.asked.kind == OperationKind::Failover;
+        let Some(interrupted) = self.asked.interrupted_return().filter(|_| is_failover) else {
+            return Ok(None);
+        };
         let mut moves = self.context.reported_operations(&self.id);
         let arrival =
             moves.find(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
