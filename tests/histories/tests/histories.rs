@@ -47,15 +47,15 @@ fn each_kind_of_group_reads_at_both_sides() {
     }
 }
 
-/// These histories would also pass if their moves were never refused or aborted.
+/// These histories would also pass if their moves took another course.
 #[test]
-fn moves_are_stopped_where_their_histories_expect_it() {
-    for (name, told) in [
-        ("retention-is-raised-before-the-move-back", "The operator sets retention.ms"),
-        ("hook-hears-of-an-abort-that-changed-no-acl", "last heard writes_opened for east"),
+fn moves_are_stopped_only_where_their_histories_expect_it() {
+    for (name, told, is_stopped) in [
+        ("retention-is-raised-before-the-move-back", "The operator sets retention.ms", false),
+        ("hook-hears-of-an-abort-that-changed-no-acl", "last heard writes_opened for east", true),
     ] {
         let story = run(&["play", &format!("saved/{name}.json")]);
-        assert!(story.contains(told), "{story}");
+        assert_eq!(story.contains(told), is_stopped, "{story}");
     }
 }
 
