@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, ShorterRetention};
+use strait_replicator_core::topic_plan::{AGE_LIMITS, ConfigEntry, ConfigOrigin, ShorterRetention};
 
 use super::{Difference, Kind, State};
 
 const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
-/// The configs by which a topic refuses old records. No flow copies them.
-const AGE_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
 /// The configs that decide what a topic accepts and keeps. They are read for every comparison. For the others, the flow's own sync of
 /// configs says what differs.
 pub const COMPARED_CONFIGS: [&str; 10] = [
