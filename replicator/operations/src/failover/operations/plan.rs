@@ -80,12 +80,13 @@ impl FailoverOperations {
         };
         Some(match choice {
             Unsent::Replay => format!(
-                "a failover has left {amount} at {source} only. They are produced again at {target}, except for outdated values of \
-                 compacted topics, so a consumer that reads {source} from before them gets them twice"
+                "a failover has left {amount} at {source} only. They are produced again at {target}, so a consumer that reads \
+                 {source} from before them gets them twice. In a compacted topic, Strait leaves out the keys for which {target} still has \
+                 a newer record, so a key returns if the cleaner has removed its tombstone there"
             ),
             _ => format!(
-                "a failover has left {amount} at {source} only. Groups that have caught up at {target} continue after them; to let \
-                 them read these records, add `--unsent replay`"
+                "a failover has left {amount} at {source} only. Groups that have read newer records at {target} continue after them; \
+                 to let them read these records, add `--unsent replay`"
             ),
         })
     }
