@@ -398,6 +398,8 @@ pub struct Disk {
 /// The flow that copies back after a promote or failover.
 #[derive(Clone, Debug)]
 pub struct ReverseFlow {
+    /// The flow is itself derived from this one, so clients need this one to return.
+    pub is_original: bool,
     /// Strait derives it from the flow; otherwise the user has configured it.
     pub is_derived: bool,
     pub way_back: WayBack,

@@ -151,7 +151,12 @@ pub(crate) fn well() -> Facts {
         }),
         disks: Ok(vec![disk(50)]),
         stray_records: Vec::new(),
-        reverse: ReverseFlow { is_derived: true, way_back: WayBack::Inverse, lacks: Ok(Vec::new()) },
+        reverse: ReverseFlow {
+            is_original: false,
+            is_derived: true,
+            way_back: WayBack::Inverse,
+            lacks: Ok(Vec::new()),
+        },
         next_step_if_inactive: None,
         gateway: None,
     }

@@ -2,7 +2,7 @@
 
 use strait_failover::role::Role;
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::ControlError;
 
@@ -25,7 +25,7 @@ pub(super) fn check_names_stay(before: &Flow, after: &Flow, role: &Role) -> Resu
     };
     Err(ControlError::Conflict(format!(
         "`{key}` of flow {} cannot change while clients work at {away}, because their records would not return to the right place; \
-         first run `strait move --to {home}`",
+         first run `strait move --to {home}`. To undo a change with which the daemon has started, restart it",
         before.id()
     )))
 }
@@ -34,7 +34,9 @@ fn changed_key(before: &Flow, after: &Flow, role: &Role) -> Option<&'static str>
     let name = before.changed_keys(after).into_iter().map(|key| key.name()).find(|key| NAMES.contains(key));
     if role.derived.is_some() {
         // Giving up equal offsets is the way out if the way back has stopped because of them.
-        return name.filter(|_| !role.is_held);
+        let gains_offsets = before.offsets != Offsets::Same && after.offsets == Offsets::Same
+            || !before.may_keep_offsets() && after.may_keep_offsets();
+        return name.or(gains_offsets.then_some("offsets")).filter(|_| !role.is_held);
     }
     let away = if role.is_held { TopicSet::ALL } else { role.split()? };
     if away.is_open_ended() {
@@ -85,7 +87,8 @@ mod tests {
             (&orders_away, same("orders"), Some("offsets")),
             (&orders_away, same("payments"), None),
             (&way_back, json!({ "rename": "identity" }), Some("rename")),
-            (&way_back, json!({ "offsets": "same" }), None),
+            (&way_back, json!({ "offsets": "same" }), Some("offsets")),
+            (&way_back, same("orders"), Some("offsets")),
         ] {
             let (before, Value::Object(settings)) = (Flow::new("east", "west"), change.clone()) else {
                 panic!("a table")
@@ -93,5 +96,7 @@ mod tests {
             let after = before.with_settings(settings).expect("valid settings");
             assert_eq!(changed_key(&before, &after, role), expected, "{change}");
         }
+        let equal = Flow { offsets: Offsets::Same, ..Flow::new("west", "east") };
+        assert_eq!(changed_key(&equal, &Flow::new("west", "east"), &way_back), None);
     }
 }

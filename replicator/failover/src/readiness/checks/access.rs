@@ -11,7 +11,7 @@ const ENDING_WARNING_MS: i64 = 30 * DAY_MS;
 const ENDING_FAILURE_MS: i64 = 7 * DAY_MS;
 
 pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
-    let ReverseFlow { is_derived, way_back, lacks } = &facts.reverse;
+    let ReverseFlow { is_original, is_derived, way_back, lacks } = &facts.reverse;
     let id = format!("{}--{}", facts.target.alias, facts.source.alias);
     match lacks {
         Err(reason) => findings.unknown(&format!("whether Strait has the permissions for {id} is"), reason),
@@ -25,9 +25,10 @@ pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
         WayBack::Unfit { reason } => {
             findings.failure(
                 format!("the reverse flow {id} would not replicate records back to the source: {reason}"),
-                format!(
-                    "run `strait flow delete {id}`; Strait then creates a suitable reverse flow when it is needed"
-                ),
+                match is_original {
+true => format!("give {id} the topics and names that it had when clients moved; if you change its file, restart the daemon"),
+false => format!("run `strait flow delete {id}`; Strait then creates a suitable reverse flow when it is needed"),
+},
             );
             String::new()
         }

@@ -50,10 +50,12 @@ pub(super) async fn look(
     copied: &CopiedTopics,
     status: &FlowStatus,
 ) -> ReverseFlow {
+    let is_original = context.control.is_derived(&forward.id());
     let Reverse { flow, is_derived, way_back, .. } = match reverse {
         Ok(reverse) => reverse,
         Err(reason) => {
             return ReverseFlow {
+                is_original,
                 is_derived: true,
                 way_back: WayBack::Unfit { reason: reason.clone() },
                 lacks: Ok(Vec::new()),
@@ -71,7 +73,7 @@ pub(super) async fn look(
         clusters.ask(&flow.source, |cluster| question.ask(cluster, &flow.source)),
     );
     let lacks = together([at_target, at_source]);
-    ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks }
+    ReverseFlow { is_original, is_derived: *is_derived, way_back: way_back.clone(), lacks }
 }
 
 /// The names that the reverse flow would read.

@@ -1,7 +1,7 @@
 //! What cannot be exact is refused, with a next step that works.
 
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use strait_cluster_tests::strait::Plan;
 
 use super::moves::{await_records, pass, refuse, run_move};
@@ -34,12 +34,18 @@ fn names_and_offsets_stay_while_clients_are_away() -> Result<()> {
         ensure!(matches!(&answer, Err(text) if text.contains("while clients work at west")), "{answer:?}");
     }
 
+    let back = pair.strait.change("PATCH", "/v1/flows/west--east", &json!({ "offsets": "same" }));
+    ensure!(back.is_err_and(|error| error.to_string().contains("while clients work at west")));
+
     println!("a daemon that starts with other names moves nobody back");
     let plan = Plan::one_flow(&pair.east.kafka.open_address(), &pair.west.kafka.open_address(), ".*");
     pair.strait.kill()?;
     pair.strait.restart_with(&plan.clone().with("rename = \"identity\""))?;
     pair.strait.wait_answer(&format!("{FLOW}/active"), |active| active["cluster"] == "west")?;
     pair.west.write("east.orders", "b", 4, false)?;
+    let is_advised =
+        |readiness: &Value| readiness.to_string().contains("names that it had when clients moved");
+    pair.strait.wait_answer("/v1/flows/west--east/readiness", is_advised)?;
     let (code, printed) = run_move(&pair, "--to east")?;
     ensure!(code == Some(5) && printed.contains("work with east.orders at west"), "{code:?}: {printed}");
     pair.strait.kill()?;
