@@ -11,8 +11,8 @@ use strait_replicator_flow::flow::{SyncedGroups, offsets_in};
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::deletions::LostLogs;
 use super::group_commit::commit_each;
+use super::lost_logs::LostLogs;
 use super::outcome::NotDone;
 use super::progress::{Leg, Place};
 use super::steps::{LISTING_LIMIT, Steps};

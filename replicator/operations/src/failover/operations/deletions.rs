@@ -1,20 +1,18 @@
 //! What was deleted at the active side does not return with a planned move: the move deletes it at its destination too, after the drain
 //! and before it opens that side. A loss is no deletion, so this never happens in a failover, or where the active side has lost records.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use strait_failover::erasure::Obstacle;
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
-use strait_replicator_core::copy::{PartitionLedger, deletion_obstacle, is_of_lost_log};
-use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::time::timeout;
 
 use super::deleted_offsets::{self, GroupPlaces};
 use super::erased_records::{Erasures, Look};
 use super::outcome::{Done, NotDone, counted};
-use super::progress::{Leg, Offsets, Place, listed, losses_in, named};
+use super::progress::{Leg, Offsets, Place, listed, named};
 use super::steps::{LISTING_LIMIT, Steps};
 
 /// What the active side lacks, as far as a quick look tells. In most moves that is nothing.
@@ -22,31 +20,6 @@ pub(super) struct Absent {
     leg: Leg,
     offsets: GroupPlaces,
     log_starts: Offsets,
-}
-
-/// The partitions of a leg's source that have lost records, or may have.
-pub(super) struct LostLogs {
-    pub(super) places: BTreeSet<Place>,
-    /// When the ledger got the last such loss.
-    pub(super) last_at_ms: Option<i64>,
-}
-
-impl LostLogs {
-    pub(super) async fn of(leg: &Leg) -> Result<Self, NotDone> {
-        let (id, source_id) = (leg.flow.id(), leg.source_id().await?);
-        let losses = Vec::from_iter(losses_in(&*leg.target_state().await?, &id, &source_id));
-        let of_lost_logs = losses.iter().filter(|loss| loss.reason.parse().is_ok_and(is_of_lost_log));
-        let (ledgers, intact) = (PartitionLedger::restore(&losses), PartitionLedger::default());
-        let mut positions = leg.stored_as(|position| position.outlives_source).await?;
-        positions.retain(|(topic, partition), outlives_source| {
-            let ledger = ledgers.get(&TopicPartition::new(topic, *partition)).unwrap_or(&intact);
-            deletion_obstacle(*outlives_source, ledger).is_some()
-        });
-        Ok(Self {
-            places: positions.into_keys().collect(),
-            last_at_ms: of_lost_logs.map(|loss| loss.at_ms).max(),
-        })
-    }
 }
 
 impl Steps {

@@ -14,7 +14,7 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::CopiedPartition;
 use strait_replicator_flow::partition_reader::first_in;
 
-use super::deletions::LostLogs;
+use super::lost_logs::LostLogs;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, places_of, starts_at};
 use super::steps::Steps;

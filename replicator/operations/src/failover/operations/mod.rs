@@ -64,6 +64,8 @@ mod late_batches;
 mod lease;
 // Whether closing a side has kept Strait itself out.
 mod lock_out;
+// Partitions that have lost records, or may have.
+mod lost_logs;
 // Groups that have read records which a cluster has lost.
 mod lost_offsets;
 // One command for all of the operations.
