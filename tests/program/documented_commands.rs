@@ -34,6 +34,8 @@ const ELSEWHERE: &[&str] = &[
     "strait tools bootstrap",
     // Its examples need a cluster that is lost: `tests/cluster/tests/replicator/failover/runbooks.rs`.
     "strait move",
+    // The demo has no users that could differ: `tests/cluster/tests/replicator/applications.rs`.
+    "strait repair accept east--west user/",
     "strait tools topic alter orders --set strait.clients",
     "strait tools topic alter orders --unset strait.clients",
     "strait status flows --context",

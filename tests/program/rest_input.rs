@@ -124,6 +124,7 @@ fn valid_body(operation: &str) -> Map<String, Value> {
         "reset_topic" => json!({ "to": "earliest" }),
         "skip_records" => json!({ "partition": 0, "first_offset": 0 }),
         "move_clients" => json!({ "to": "west" }),
+        "accept_difference" => json!({ "name": "topic/orders" }),
         "run_drill" => json!({ "mode": "isolate" }),
         "translate_offsets" => json!({ "all_groups": true }),
         _ => json!({}),
