@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways::{Board, Directive, LAST_TERM, Order, Phase, Presence, Records};
+use strait_failover::placement::Placement;
 use strait_replicator_core::lease::{Lease, LeaseTerms, Moment};
 
 use crate::gate::{Gate, Now};
@@ -39,7 +39,7 @@ pub struct Renewal {
 struct Side {
     alias: String,
     cluster_id: Option<String>,
-    active: Option<ActiveRecord>,
+    active: Option<Placement>,
     /// When the last successful renewal began.
     renewed_at: Option<Now>,
     /// The last renewal of each other instance, and since when it has been the last.
@@ -100,7 +100,7 @@ impl Agreement {
         &mut self,
         side: usize,
         records: Records,
-        active: Option<ActiveRecord>,
+        active: Option<Placement>,
         cluster_id: Option<String>,
     ) {
         (self.board.0[side], self.sides[side].active, self.sides[side].cluster_id) =
@@ -148,13 +148,16 @@ impl Agreement {
             .directive
             .as_ref()
             .map(|directive| directive.cluster.as_str())
-            .or_else(|| self.active()?.writes_at());
+            .or_else(|| self.active()?.writes_at(None));
         self.route.is_none()
             && self.assumed.as_deref().is_some_and(|assumed| stored.is_none_or(|stored| stored == assumed))
     }
 
-    fn active(&self) -> Option<&ActiveRecord> {
-        self.sides.iter().filter_map(|side| side.active.as_ref()).max_by_key(|record| record.generation)
+    fn active(&self) -> Option<&Placement> {
+        self.sides
+            .iter()
+            .filter_map(|side| side.active.as_ref())
+            .reduce(|one, other| if other.is_newer_than(one) { other } else { one })
     }
 
     fn follow(&mut self) {
@@ -298,7 +301,9 @@ impl Agreement {
     fn first_directive(&self) -> Option<Directive> {
         let assumed =
             self.assumed.as_deref().filter(|_| self.sides.iter().any(|side| side.renewed_at.is_none()));
-        let alias = self.active().map_or(assumed.or(Some(&self.sides[0].alias)), ActiveRecord::writes_at)?;
+        let alias = self
+            .active()
+            .map_or(assumed.or(Some(&self.sides[0].alias)), |placement| placement.writes_at(None))?;
         let side = self.sides.iter().find(|side| side.alias == alias && side.renewed_at.is_some())?;
         (self.is_certain && self.damage.is_none())
             .then(|| Directive::first(side.alias.clone(), side.cluster_id.clone()))

@@ -4,8 +4,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use strait_client::{ClientConfig, ClientError, Cluster};
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways::{Order, Records, owner_of};
+use strait_failover::placement::Placement;
+use strait_failover::placement::earlier::Stored;
 use strait_gateway_core::Renewal;
 use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_core::state_record::{Key, Setting, Value};
@@ -144,9 +145,11 @@ impl<'a> Follower<'a> {
         let active = match self
             .view
             .state
-            .get(&Key::Setting { flow: self.pair_id.clone(), name: ActiveRecord::RECORD.to_owned() })
+            .get(&Key::Setting { flow: self.pair_id.clone(), name: Placement::RECORD.to_owned() })
         {
-            Some(Value::Setting(setting)) => serde_json::from_str(&setting.value).ok(),
+            Some(Value::Setting(setting)) => {
+                serde_json::from_str(&setting.value).ok().and_then(Stored::into_placement)
+            }
             _ => None,
         };
         let (side, traffic) = (self.side, &self.instance.traffic);

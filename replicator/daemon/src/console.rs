@@ -263,7 +263,7 @@ impl Console {
             FlowDetails { partitions, ..views::details(status, self.history.of_flow(&status.id, topic)) };
         let opposite = flows.iter().find(|flow| flow.source == status.target && flow.target == status.source);
         (details.opposite, details.standing) = (opposite.map(|flow| flow.id.clone()), self.standing(flows));
-        if self.daemon.health.control.role(&status.id).is_held {
+        if self.daemon.health.control.wanted(&status.id).is_held {
             views::show_as_held(&mut details);
         }
         details

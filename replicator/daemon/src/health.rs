@@ -89,9 +89,9 @@ impl HealthSource {
             let is_reserve = is_paused_in_file(&status.id)
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
-            let role = self.control.role(&status.id);
+            let wanted = self.control.wanted(&status.id);
             found.is_way_back = is_reserve || self.control.is_derived(&status.id);
-            found.is_started_way_back = role.derived.is_some() && !role.is_held;
+            found.is_started_way_back = wanted.is_derived && !wanted.is_held;
             for other in applied
                 .flows
                 .iter()
@@ -135,7 +135,7 @@ impl HealthSource {
         facts.uncopied_topics = uncopied
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
             .collect();
-        for open in self.control.role(&status.id).blocked_by.iter().filter(|_| !flow.paused) {
+        for open in self.control.wanted(&status.id).blocked_by.iter().filter(|_| !flow.paused) {
             // No user has paused such a topic, and none can resume it.
             facts
                 .topics

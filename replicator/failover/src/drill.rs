@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
-use crate::operation::{Operation, OperationKind, Side};
+use crate::operation::{Operation, OperationKind};
+use crate::placement::Wanted;
 use crate::topic_set::TopicSet;
 
 /// What a drill does.
@@ -100,16 +101,12 @@ pub enum AfterIsolation {
 }
 
 impl AfterIsolation {
-    /// By the newest operation of the flow.
-    pub fn of(latest: Option<&Operation>) -> Self {
-        match latest {
-            Some(operation)
-                if operation.is_open(Side::Target) && operation.all_at_target() == TopicSet::ALL =>
-            {
-                Self::StayPaused
-            }
-            Some(operation) if !operation.state.has_ended() => Self::Wait,
-            _ => Self::Resume,
+    /// `is_moving` says that the flow's pair has an operation that has not ended.
+    pub fn of(wanted: &Wanted, is_moving: bool) -> Self {
+        match (wanted.at_target == TopicSet::ALL, is_moving) {
+            (true, _) => Self::StayPaused,
+            (false, true) => Self::Wait,
+            (false, false) => Self::Resume,
         }
     }
 }
@@ -117,20 +114,14 @@ impl AfterIsolation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::{Next, Options};
+    use crate::placement::tests::Pair;
 
     #[test]
     fn an_isolated_flow_is_never_resumed_into_a_failover() {
-        assert_eq!(AfterIsolation::of(None), AfterIsolation::Resume);
-        let mut failover = Operation::new("a--b", OperationKind::Failover, Options::default(), 0);
-        let mut aborted = failover.clone();
-        while let Next::Do(step) = failover.next() {
-            assert_eq!(AfterIsolation::of(Some(&failover)), AfterIsolation::Wait, "{step:?}");
-            failover.begin(step, 0);
-            failover.finish(String::new(), true, 0);
-        }
-        assert_eq!(AfterIsolation::of(Some(&failover)), AfterIsolation::StayPaused);
-        aborted.abort(String::new(), 0).expect("nothing was done");
-        assert_eq!(AfterIsolation::of(Some(&aborted)), AfterIsolation::Resume);
+        let (home, away) =
+            (Pair::new().wanted("east"), Pair::new().after(OperationKind::Failover, "").wanted("east"));
+        assert_eq!(AfterIsolation::of(&home, false), AfterIsolation::Resume);
+        assert_eq!(AfterIsolation::of(&home, true), AfterIsolation::Wait);
+        assert_eq!(AfterIsolation::of(&away, false), AfterIsolation::StayPaused);
     }
 }

@@ -6,14 +6,16 @@ pub mod differences;
 pub mod readiness;
 // Which shards of a flow its workers have reported.
 pub mod coverage;
-// The steps of promote, failover, reverse and failback.
+// What somebody asks of a flow, and the journal of what was done.
 pub mod operation;
-// Where the clients of a pair of clusters work.
-pub mod active_side;
+// Where the clients of a pair of clusters work, and which flows run.
+pub mod placement;
+// What has yet to be done so that both clusters agree with that.
+pub mod reconcile;
+// How long each action may take.
+pub mod deadline;
 // How operations and the instances of a gateway agree.
 pub mod gateways;
-// When each topic has last moved.
-mod move_times;
 // Whether the clients of a topic work outside a pair.
 pub mod third_cluster;
 // Which operation moves clients to a cluster.
@@ -24,22 +26,12 @@ pub mod turn;
 pub mod admission;
 // Whether an address leads to the source.
 pub mod identity;
-// Whether the side that clients have left is kept closed.
-pub mod closed_side;
-// What a cluster needs when it returns.
-pub mod duty;
 // What the status says about a flow whose clients have left.
 pub mod absence;
-// What moves have made of a flow.
-pub mod role;
-// What an operation does with a flow that stops or begins to copy.
-pub mod copy_turn;
 // The topics that move, or that have moved.
 pub mod topic_set;
 // Which topics an operation moves.
 pub mod scope;
-// The topics that fail over along a way back.
-pub mod returning_topics;
 // Which offsets a move commits for each group.
 pub mod group_round;
 // Which offsets at the standby are only copies.

@@ -1,8 +1,8 @@
 //! Chooses the operation that moves clients to a cluster, and finds what a user must decide first. The rules are the same in both
 //! directions.
 
-use crate::active_side::ActiveRecord;
-use crate::operation::{OperationKind, Side};
+use crate::operation::OperationKind;
+use crate::placement::Placement;
 
 /// The state of the cluster that clients are to leave.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub enum Objection {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Situation<'a> {
     /// `None` if clients have never moved, or if that is not known.
-    pub record: Option<&'a ActiveRecord>,
+    pub placement: Option<&'a Placement>,
     /// Clients are known never to have moved, and no flow copies to the destination.
     pub have_never_left: bool,
     pub origin: Origin,
@@ -53,16 +53,14 @@ impl Situation<'_> {
     ///
     /// A failback belongs to the flow that leaves the destination, and the other operations to the flow that leads there.
     pub fn operation_to(&self, destination: &str) -> Option<OperationKind> {
-        let have_arrived = self.record.map_or(self.have_never_left, |record| record.has_all_at(destination));
+        let have_arrived =
+            self.placement.map_or(self.have_never_left, |placement| placement.has_all_at(destination));
         if have_arrived && !self.is_operation_running {
-            let lacks_copy =
-                self.record.is_some_and(|record| record.target == destination) && !self.is_destination_copied;
-            return lacks_copy.then_some(OperationKind::Reverse);
+            let has_standby =
+                self.placement.is_some_and(|placement| placement.is_left(placement.other(destination)));
+            return (has_standby && !self.is_destination_copied).then_some(OperationKind::Reverse);
         }
-        let have_left_it = self.record.is_some_and(|record| {
-            record.source == destination
-                && (record.writes != Some(Side::Source) || !record.moved_topics.is_empty())
-        });
+        let have_left_it = self.placement.is_some_and(|placement| placement.is_left(destination));
         Some(match (self.origin == Origin::Intact, have_left_it && !self.is_at_rest) {
             (false, _) => OperationKind::Failover,
             (true, true) => OperationKind::Failback,
@@ -93,48 +91,54 @@ mod tests {
     use OperationKind::{Failback, Failover, Promote, Reverse};
 
     use super::*;
-    use crate::operation::{Operation, Options};
+    use crate::placement::tests::Pair;
 
     #[test]
-    fn each_situation_has_its_operation_whichever_flow_moved_clients_last() {
-        for (home, away) in [("east", "west"), ("west", "east")] {
-            let at_home =
-                ActiveRecord::of(&Operation::new("", Promote, Options::default(), 0), (home, away), None);
-            let moved = ActiveRecord { writes: Some(Side::Target), ..at_home.clone() };
-            let split = ActiveRecord { moved_topics: ["orders".to_owned()].into(), ..at_home.clone() };
-            // The record, the destination, and the operation if the other cluster is up and if it is down.
-            for (record, destination, planned, unplanned) in [
-                (None, away, Some(Promote), Some(Failover)),
-                (Some(&at_home), away, Some(Promote), Some(Failover)),
-                (Some(&at_home), home, None, None),
-                (Some(&moved), home, Some(Failback), Some(Failover)),
-                (Some(&moved), away, None, None),
-                (Some(&split), away, Some(Promote), Some(Failover)),
-                (Some(&split), home, Some(Failback), Some(Failover)),
-            ] {
-                let down = Situation { record, is_destination_copied: true, ..Situation::default() };
+    fn each_situation_has_its_operation() {
+        let (away, split) = (Pair::new().after(Promote, ""), Pair::new().after(Promote, "a"));
+        let (home, rescued) =
+            (away.clone().after(Failback, ""), away.clone().after_along_way_back(Failover, ""));
+        // The pair, the destination, and the operation if the other cluster is up and if it is down.
+        for (pair, destination, planned, unplanned) in [
+            (None, "west", Some(Promote), Some(Failover)),
+            (Some(&home), "west", Some(Promote), Some(Failover)),
+            (Some(&home), "east", None, None),
+            (Some(&away), "east", Some(Failback), Some(Failover)),
+            (Some(&away), "west", None, None),
+            (Some(&split), "west", Some(Promote), Some(Failover)),
+            (Some(&split), "east", Some(Failback), Some(Failover)),
+            (Some(&rescued), "west", Some(Failback), Some(Failover)),
+        ] {
+            let placement = pair.map(|pair| &pair.placement);
+            let down = Situation { placement, is_destination_copied: true, ..Situation::default() };
+            assert_eq!(
+                Situation { origin: Origin::Intact, ..down }.operation_to(destination),
+                planned,
+                "{placement:?}"
+            );
+            for origin in [Origin::Unreachable, Origin::Replaced, Origin::Emptied] {
                 assert_eq!(
-                    Situation { origin: Origin::Intact, ..down }.operation_to(destination),
-                    planned,
-                    "{record:?}"
+                    Situation { origin, ..down }.operation_to(destination),
+                    unplanned,
+                    "{placement:?}"
                 );
-                for origin in [Origin::Unreachable, Origin::Replaced, Origin::Emptied] {
-                    assert_eq!(
-                        Situation { origin, ..down }.operation_to(destination),
-                        unplanned,
-                        "{record:?}"
-                    );
-                }
             }
-            let none = Situation::default();
-            assert_eq!(Situation { record: Some(&moved), ..none }.operation_to(away), Some(Reverse));
-            assert_eq!(Situation { have_never_left: true, ..none }.operation_to(home), None);
-            let at_rest =
-                Situation { record: Some(&moved), origin: Origin::Intact, is_at_rest: true, ..none };
-            assert_eq!(at_rest.operation_to(home), Some(Promote));
-            let interrupted = Situation { record: Some(&at_home), is_operation_running: true, ..none };
-            assert_eq!(interrupted.operation_to(home), Some(Failover));
         }
+        let none = Situation::default();
+        assert_eq!(
+            Situation { placement: Some(&away.placement), ..none }.operation_to("west"),
+            Some(Reverse)
+        );
+        assert_eq!(Situation { have_never_left: true, ..none }.operation_to("east"), None);
+        let at_rest = Situation {
+            placement: Some(&rescued.placement),
+            origin: Origin::Intact,
+            is_at_rest: true,
+            ..none
+        };
+        assert_eq!(at_rest.operation_to("west"), Some(Promote));
+        let interrupted = Situation { placement: Some(&home.placement), is_operation_running: true, ..none };
+        assert_eq!(interrupted.operation_to("east"), Some(Failover));
     }
 
     #[test]

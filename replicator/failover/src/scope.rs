@@ -4,24 +4,19 @@ use std::collections::BTreeSet;
 
 use strait_replicator_core::selection::TopicFilter;
 
-use crate::active_side::ActiveRecord;
 use crate::operation::{Operation, OperationKind, Side};
-use crate::returning_topics::ReturningTopics;
+use crate::placement::Wanted;
 use crate::topic_set::TopicSet;
 use crate::way_back::CopiedTopics;
 
-/// What is known about the operation's flow and its pair.
+/// What is known about the operation's flow.
 #[derive(Clone, Copy, Debug)]
 pub struct Scope<'a> {
     /// What the user has given as `--topics`.
-    patterns: &'a [String],
-    pub record: Option<&'a ActiveRecord>,
-    /// Strait has derived the flow.
-    pub is_derived: bool,
-    /// The flow is held, and a failover has stopped the opposite one.
-    pub is_held_since_failover: bool,
-    /// The flow copies all topics that the opposite one has moved.
-    pub is_copying_back: bool,
+    pub patterns: &'a [String],
+    pub wanted: &'a Wanted,
+    /// The flow is a way back, whether or not a move has derived it yet.
+    pub is_way_back: bool,
 }
 
 /// Why the topics cannot be those that the user has named.
@@ -66,66 +61,51 @@ impl WrongTopics {
     }
 }
 
-impl<'a> Scope<'a> {
-    pub fn new(patterns: &'a [String]) -> Self {
-        Self {
-            patterns,
-            record: None,
-            is_derived: false,
-            is_held_since_failover: false,
-            is_copying_back: false,
-        }
-    }
-
-    fn at_target(&self, operation: &Operation) -> TopicSet {
-        self.record
-            .filter(|record| record.flow() == operation.flow)
-            .map_or(TopicSet::NONE, ActiveRecord::at_target)
-    }
-
+impl Scope<'_> {
     /// Whether the patterns may name topics that were created at the target, which only the opposite flow has copied.
     pub fn includes_topics_of_target(&self, operation: &Operation) -> bool {
         operation.kind == OperationKind::Failback
             && !self.patterns.is_empty()
-            && self.at_target(operation).is_open_ended()
+            && self.wanted.at_target.is_open_ended()
     }
 
-    /// Gives an operation its topics. `copied` has those that the flows have copied, by their names at the source.
-    pub fn apply(&self, operation: &mut Operation, mut copied: BTreeSet<String>) -> Result<(), WrongTopics> {
-        let (at_target, is_return) = (self.at_target(operation), operation.kind.leaves() == Side::Target);
-        copied.extend(at_target.names().iter().cloned());
-        let is_at_source = |record: &ActiveRecord| {
-            record.has_all_at(if record.flow() == operation.flow { &record.source } else { &record.target })
-        };
-        let is_target_outdated = self.is_held_since_failover && self.record.is_some_and(is_at_source);
+    /// Gives an operation its topics. `copied` has those that the flows have copied, each by its names at the source and at the target.
+    pub fn apply(&self, operation: &mut Operation, copied: &CopiedTopics) -> Result<(), WrongTopics> {
+        let (Wanted { at_target, unfed, is_held, .. }, is_return) =
+            (self.wanted, operation.kind.leaves() == Side::Target);
+        let mut known = copied.clone();
+        for topic in at_target.names() {
+            known.entry(topic.clone()).or_insert_with(|| topic.clone());
+        }
+        let candidates = known.iter().filter(|(topic, _)| at_target.contains(topic) == is_return);
+        // People know the topics of a way back by their original names too.
+        let candidates = CopiedTopics::from_iter(
+            candidates
+                .map(|(topic, other)| (topic.clone(), if self.is_way_back { other } else { topic }.clone())),
+        );
         operation.topics = match self.patterns {
             [] if is_return && !at_target.is_open_ended() => at_target.names().clone(),
             [] => BTreeSet::new(),
-            _ if self.is_derived => return Err(WrongTopics::InDerivedFlow),
-            _ if is_target_outdated && operation.is_emergency() => {
-                return Err(WrongTopics::TargetOutdated);
-            }
+            _ if self.is_way_back && !operation.is_emergency() => return Err(WrongTopics::InDerivedFlow),
             _ if operation.kind == OperationKind::Reverse => return Err(WrongTopics::InReverse),
-            _ => {
-                let candidates = copied.iter().filter(|topic| at_target.contains(topic) == is_return);
-                self.matching(&candidates.map(|topic| (topic.clone(), topic.clone())).collect())?
-            }
+            _ => self.matching(&candidates)?,
         };
-        operation.begin_with(&at_target, &copied);
-        check_size(operation)
-    }
-
-    /// The same for a failover from a cluster to which the opposite flow has moved the topics.
-    pub fn apply_to_return(
-        &self,
-        failover: &mut Operation,
-        topics: &ReturningTopics,
-    ) -> Result<(), WrongTopics> {
-        topics.scope(failover, self.matching(topics.lost())?);
-        if !failover.topics.is_empty() && !self.is_copying_back {
+        if self.is_way_back
+            && !is_return
+            && operation.topics.len() == candidates.len()
+            && !at_target.is_empty()
+        {
+            // These are the last topics at that cluster.
+            operation.topics.clear();
+        }
+        let is_fed = |topic: &String| {
+            !unfed.contains(topic) && !(self.is_way_back && (*is_held || !self.wanted.is_derived))
+        };
+        if operation.is_emergency() && !operation.topics.iter().all(is_fed) {
             return Err(WrongTopics::TargetOutdated);
         }
-        check_size(failover)
+        operation.begin_with(at_target, known.keys());
+        check_size(operation)
     }
 
     /// Those of the `candidates` that a pattern matches under either of their names.
@@ -159,56 +139,38 @@ mod tests {
     use super::OperationKind::{Failback, Failover, Promote, Reverse};
     use super::*;
     use crate::operation::Options;
-
-    fn names(letters: &str) -> BTreeSet<String> {
-        letters.chars().map(String::from).collect()
-    }
-
-    fn begun(kind: OperationKind) -> Operation {
-        Operation::new("east--west", kind, Options::default(), 1)
-    }
+    use crate::placement::tests::{Pair, names};
 
     #[test]
-    fn patterns_name_only_topics_whose_clients_have_yet_to_move() {
-        let home = ActiveRecord::of(&begun(Promote), ("east", "west"), None);
-        let split = ActiveRecord { moved_topics: names("a"), ..home.clone() };
-        let away = ActiveRecord::of(&begun(Reverse), ("east", "west"), None);
+    fn patterns_name_only_topics_that_have_yet_to_move_and_have_a_copy() {
+        let (home, split, away) =
+            (Pair::new(), Pair::new().after(Promote, "a"), Pair::new().after(Promote, ""));
+        let (lost, lost_again) =
+            (Pair::new().after(Failover, ""), away.clone().after_along_way_back(Failover, ""));
         let only = |letters| Ok(TopicSet::only(names(letters)));
-        for (record, kind, pattern, expected) in [
-            (&home, Promote, None, Ok(TopicSet::ALL)),
-            (&home, Promote, Some("[ab]"), only("ab")),
-            (&split, Promote, Some("[ab]"), only("b")),
-            (&split, Promote, None, Ok(TopicSet::all_but(names("a")))),
-            (&split, Promote, Some("a"), Err(WrongTopics::NoMatch { pattern: "a".to_owned() })),
-            (&split, Failback, None, only("a")),
-            (&split, Reverse, Some("a"), Err(WrongTopics::InReverse)),
-            (&away, Failback, Some("c"), only("c")),
+        for (pair, source, kind, pattern, expected) in [
+            (&home, "east", Promote, None, Ok(TopicSet::ALL)),
+            (&home, "east", Promote, Some("[ab]"), only("ab")),
+            (&split, "east", Promote, Some("[ab]"), only("b")),
+            (&split, "east", Promote, None, Ok(TopicSet::all_but(names("a")))),
+            (&split, "east", Promote, Some("a"), Err(WrongTopics::NoMatch { pattern: "a".to_owned() })),
+            (&split, "east", Failback, None, only("a")),
+            (&split, "east", Reverse, Some("a"), Err(WrongTopics::InReverse)),
+            (&split, "west", Failover, None, only("a")),
+            (&away, "east", Failback, Some("c"), only("c")),
+            (&away, "west", Failover, Some("a"), only("a")),
+            (&away, "west", Promote, Some("a"), Err(WrongTopics::InDerivedFlow)),
+            (&lost, "west", Failover, Some("a"), Err(WrongTopics::TargetOutdated)),
+            (&lost_again, "east", Failover, Some("a"), Err(WrongTopics::TargetOutdated)),
         ] {
-            let (patterns, mut operation) = (Vec::from_iter(pattern.map(str::to_owned)), begun(kind));
-            let scoped =
-                Scope { record: Some(record), ..Scope::new(&patterns) }.apply(&mut operation, names("abc"));
-            assert_eq!(scoped.map(|()| operation.moving()), expected, "{kind:?} of {pattern:?}");
-        }
-    }
-
-    #[test]
-    fn single_topics_move_only_to_a_cluster_that_is_kept_up_to_date() {
-        let (patterns, arrived) =
-            (["a".to_owned()], ActiveRecord::of(&begun(Reverse), ("west", "east"), None));
-        let scope = Scope { record: Some(&arrived), ..Scope::new(&patterns) };
-        for (scope, kind, expected) in [
-            (scope, Failover, Ok(())),
-            (Scope { is_held_since_failover: true, ..scope }, Failover, Err(WrongTopics::TargetOutdated)),
-            (Scope { is_derived: true, ..scope }, Promote, Err(WrongTopics::InDerivedFlow)),
-        ] {
-            assert_eq!(scope.apply(&mut begun(kind), names("ab")), expected, "{scope:?}");
-        }
-        let copied = CopiedTopics::from_iter(names("ab").into_iter().zip(names("ab")));
-        let topics = ReturningTopics::new(&copied, &TopicSet::ALL, None, String::clone);
-        for (is_copying_back, expected) in [(true, Ok(())), (false, Err(WrongTopics::TargetOutdated))] {
+            let (patterns, wanted) = (Vec::from_iter(pattern.map(str::to_owned)), pair.wanted(source));
+            let mut operation = Operation::new("", kind, Options::default(), 1);
+            let scope = Scope { patterns: &patterns, wanted: &wanted, is_way_back: source == "west" };
+            let scoped = scope.apply(&mut operation, &names("abc").into_iter().zip(names("abc")).collect());
             assert_eq!(
-                Scope { is_copying_back, ..scope }.apply_to_return(&mut begun(Failover), &topics),
-                expected
+                scoped.map(|()| operation.moving()),
+                expected,
+                "{kind:?} of {pattern:?} from {source}"
             );
         }
     }

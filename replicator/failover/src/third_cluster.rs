@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::active_side::ActiveRecord;
 use crate::operation::OperationKind;
+use crate::placement::Placement;
 
 /// A configured flow that copies a topic to or from the cluster that a move is to leave, its *origin*.
 #[derive(Clone, Copy, Debug)]
@@ -30,17 +30,19 @@ pub enum LinkKind {
 }
 
 impl<'a> Link<'a> {
-    /// The topic has the names `at_origin` and `at_cluster`, and `record` is that of the flow's pair.
+    /// The topic has the names `at_origin` and `at_cluster`, and `placement` is that of the flow's pair.
     pub fn new(
         kind: LinkKind,
         cluster: &'a str,
         (at_origin, at_cluster): (&str, &str),
-        record: Option<&ActiveRecord>,
+        placement: Option<&Placement>,
     ) -> Self {
-        let last_move = record.map(|record| {
-            let name = if record.source == cluster { at_cluster } else { at_origin };
-            let active = record.sides_of(name).0.map(|side| record.cluster(side));
-            (active.is_some_and(|active| active != cluster), record.moved_at_ms(Some(name)))
+        let last_move = placement.map(|placement| {
+            let name = if placement.home() == cluster { at_cluster } else { at_origin };
+            (
+                placement.writes_at(Some(name)).is_some_and(|active| active != cluster),
+                placement.moved_at_ms(name),
+            )
         });
         Self { cluster, kind, last_move, departing_by: None, is_arriving: false }
     }
@@ -123,7 +125,8 @@ pub fn downstream<'a>(
 mod tests {
     use super::LinkKind::{Inbound, InboundOfRing, Outbound};
     use super::*;
-    use crate::operation::Side;
+    use crate::operation::OperationKind::Promote;
+    use crate::placement::tests::Pair;
 
     #[test]
     fn a_move_begins_where_the_clients_work() {
@@ -168,30 +171,11 @@ mod tests {
 
     #[test]
     fn a_single_topic_is_found_under_its_name_at_the_source() {
-        let record = ActiveRecord {
-            way_back_stopped_at_ms: None,
-            denies_writes: true,
-            flow_stopped_at_ms: None,
-            term: 1,
-            term_begun_by: String::new(),
-            cluster_ids: [].into(),
-            returned_topics: [].into(),
-            generation: 1,
-            source: "east".to_owned(),
-            target: "west".to_owned(),
-            operation: String::new(),
-            operation_started_at_ms: 1,
-            writes: Some(Side::Source),
-            groups: Side::Source,
-            since_ms: 7,
-            move_times: None,
-            replaced: None,
-            moved_topics: ["orders".to_owned()].into(),
-        };
+        let record = Pair::new().after(Promote, "a").placement;
         let last_move = |kind, cluster, names| Link::new(kind, cluster, names, Some(&record)).last_move;
-        assert_eq!(last_move(Inbound, "east", ("east.orders", "orders")), Some((true, 7)));
-        assert_eq!(last_move(Inbound, "east", ("east.prices", "prices")), Some((false, 7)));
-        assert_eq!(last_move(Outbound, "west", ("orders", "east.orders")), Some((false, 7)));
+        assert_eq!(last_move(Inbound, "east", ("east.a", "a")), Some((true, record.since_ms())));
+        assert_eq!(last_move(Inbound, "east", ("east.b", "b")), Some((false, 0)));
+        assert_eq!(last_move(Outbound, "west", ("a", "east.a")), Some((false, record.since_ms())));
     }
 
     #[test]

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
+
 use crate::way_back::{moved_patterns, pattern_of_all_but};
 
-/// Topics, by their names at the source of a flow.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Topics, by their names at one cluster. The default has none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicSet {
     /// The set has every topic except the named ones, including those that are created later.
     is_open_ended: bool,
@@ -35,6 +37,15 @@ impl TopicSet {
 
     pub fn contains(&self, topic: &str) -> bool {
         self.names.contains(topic) != self.is_open_ended
+    }
+
+    /// Whether it has this topic, or, without one, all topics that it does not name.
+    pub fn covers(&self, topic: Option<&str>) -> bool {
+        topic.map_or(self.is_open_ended, |topic| self.contains(topic))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        !self.is_open_ended && self.names.is_empty()
     }
 
     /// The same topics under their names at the other cluster.
@@ -67,11 +78,6 @@ impl TopicSet {
             true => vec![pattern_of_all_but(&self.names)],
             false => moved_patterns(&self.names),
         }
-    }
-
-    /// The topics at a target as they are stored: those that have moved there alone, and those that have returned alone.
-    pub(crate) fn into_moved_and_returned(self) -> (BTreeSet<String>, BTreeSet<String>) {
-        if self.is_open_ended { (BTreeSet::new(), self.names) } else { (self.names, BTreeSet::new()) }
     }
 }
 

@@ -10,7 +10,7 @@ use strait_replicator_core::selection::{ExclusionReason, FlowSelection, Selectio
 pub type CopiedTopics = BTreeMap<String, String>;
 
 /// No topic name contains it, so its place in a remote name shows what a rule puts before and after every name.
-const PROBE: &str = "\u{1}";
+pub const PROBE: &str = "\u{1}";
 /// Names in one pattern, which keeps each pattern cheap to compile.
 const NAMES_PER_PATTERN: usize = 20;
 
@@ -85,6 +85,10 @@ impl InverseNames {
     }
 
     fn invert(&self, copied: &CopiedTopics) -> bool {
+        if copied.is_empty() {
+            return true;
+        }
+
         let filter = TopicFilter::new(&self.topics, &self.topics_exclude);
         let pattern = full_match(self.rename_pattern.as_deref().unwrap_or("(.+)"));
         let (Ok(filter), Ok(pattern)) = (filter, pattern) else { return false };

@@ -1,7 +1,7 @@
 //! The overrides of the configuration file, which are changes by REST: listing them, and `strait config reset`.
 
 use serde_json::json;
-use strait_failover::role::is_reason_of_operation;
+use strait_failover::operation::is_reason_of_operation;
 use strait_replicator::drift::Drift;
 
 use crate::command::daemon::answers::configuration::DriftRemoved;

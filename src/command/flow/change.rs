@@ -156,7 +156,8 @@ fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) {
         return;
     };
     crate::output::tell(&format!(
-        "warning: clients have moved to {target}, and this command does not move them back. Next step: {}",
+        "warning: clients have moved to {target}, and this command does not move them back. As long as the flow exists, the next step \
+         is: {}",
         inactive.next_step
     ));
 }

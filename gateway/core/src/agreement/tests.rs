@@ -1,5 +1,7 @@
 use strait_failover::gateways::{Arrival, Term, arrival_records};
-use strait_failover::operation::{Operation, OperationKind, Options, Step};
+use strait_failover::operation::{Operation, OperationKind, Options};
+use strait_failover::placement::{self, Request};
+use strait_failover::topic_set::TopicSet;
 
 use super::*;
 use crate::gate::Acknowledgement;
@@ -11,7 +13,7 @@ const WEST: usize = 1;
 #[derive(Default)]
 struct Clusters {
     records: [BTreeMap<String, String>; 2],
-    active: [Option<ActiveRecord>; 2],
+    active: [Option<Placement>; 2],
 }
 
 fn at(seconds: f64) -> Now {
@@ -60,15 +62,13 @@ impl Clusters {
 
     /// Only west learns of it.
     fn fail_over(&mut self, directs_gateway: bool) {
-        let mut failover = Operation::new("east--west", OperationKind::Failover, Options::default(), 5_000);
-        for step in [Step::CloseSource, Step::OpenTarget] {
-            failover.begin(step, 5_000);
-            failover.finish(String::new(), true, 5_000);
-        }
-        let (record, (stored, arrival)) = (
-            ActiveRecord::of(&failover, ("east", "west"), None),
-            arrival_records(&failover.id, &Arrival::default()),
-        );
+        let failover = Operation::new("east--west", OperationKind::Failover, Options::default(), 5_000);
+        let record = Placement::new("east", "west").changed(|placement| {
+            placement.begin(Request::new(&failover, "east", TopicSet::ALL));
+            placement.enter(placement::Phase::Leaving, 5_000);
+            placement.enter(placement::Phase::Opening, 5_000);
+        });
+        let (stored, arrival) = arrival_records(&failover.id, &Arrival::default());
         let switched = self.newest().switched_to("west", &record, stored).record();
         self.records[WEST].extend(arrival.into_iter().chain([switched]).filter(|_| directs_gateway));
         self.active[WEST] = Some(record);

@@ -2,6 +2,7 @@
 
 use strait_console::view::{self, Event, EventKind, Progress, ReportStep};
 use strait_failover::operation::{Operation, OperationState, Side, StepRecord};
+use strait_failover::reconcile::planned_steps;
 use strait_failover::report::{Drill, DrillStep, Outcome, Report};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::FlowStatus;
@@ -17,7 +18,7 @@ fn unfinished(failover: &Failover, flow: &FlowStatus) -> Option<Operation> {
 /// The flow of that operation, and how far it is.
 pub(super) fn progress(failover: &Failover, flow: &FlowStatus) -> Option<(String, Progress)> {
     let operation = unfinished(failover, flow)?;
-    let (begun, steps) = (&operation.steps, operation.planned_steps());
+    let (begun, steps) = (&operation.steps, planned_steps(&operation));
     let progress = Progress {
         requested_by: operation.requested_by.clone(),
         started_at_ms: operation.started_at_ms,
@@ -56,7 +57,7 @@ pub(super) fn events(failover: &Failover, flow: &FlowStatus) -> Vec<Event> {
 pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
     let current = unfinished(failover, flow);
     view::Failover {
-        can_abort: current.as_ref().is_some_and(|current| current.can_abort().is_ok()),
+        can_abort: current.as_ref().is_some_and(|current| failover.operations.can_abort(current).is_ok()),
         current: current.as_ref().map(operation),
         operations: failover.operations.reports(&flow.id).into_iter().flatten().map(report).collect(),
         drills: failover.drills.reports(&flow.id).into_iter().map(drill).collect(),

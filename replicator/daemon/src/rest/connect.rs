@@ -58,7 +58,7 @@ pub(crate) fn connect_by(control: Control, status: DaemonStatus, address: String
             let done = match action {
                 Action::Pause => control.pause(&flow, None, &how).await,
                 // Tools for Kafka Connect expect this request to be accepted, and some send it whenever they see a paused connector.
-                Action::Resume if control.role(&flow).is_held => {
+                Action::Resume if control.wanted(&flow).is_held => {
                     tracing::warn!(
                         flow,
                         "the flow stays paused although its connector was resumed, because a move holds it; see `strait status`"

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use utoipa::ToSchema;
 
-use crate::active_side::ActiveRecord;
+use crate::placement::Placement;
 
 /// A term has 11 bits in the leader epochs and producer ids that clients see.
 pub const LAST_TERM: u64 = 2_047;
@@ -166,28 +166,28 @@ impl Directive {
         Self { order, phase, abandons_writes: false, ..self.clone() }
     }
 
-    /// The directive that takes clients to `cluster` in the term of the pair's `record`.
-    pub fn switched_to(&self, cluster: &str, record: &ActiveRecord, arrival: StoredArrival) -> Self {
+    /// The directive that takes clients to `cluster` in the term of the pair's `placement`.
+    pub fn switched_to(&self, cluster: &str, placement: &Placement, arrival: StoredArrival) -> Self {
         Self {
-            term: Term(record.term.max(self.term.0.saturating_add(1))),
+            term: Term(placement.term().max(self.term.0.saturating_add(1))),
             cluster: cluster.to_owned(),
             arrival: Some(arrival),
-            ..self.followed_by(Phase::Serving, record.operation_started_at_ms)
+            ..self.followed_by(Phase::Serving, placement.decided_at_ms())
         }
     }
 
     /// Whether a move that did not know of the gateway is taking clients away from its cluster, or has done so.
-    pub fn is_overtaken_by(&self, record: &ActiveRecord) -> bool {
-        record.operation_started_at_ms > self.order.operation_started_at_ms
-            && record.writes_at() != Some(&self.cluster)
+    pub fn is_overtaken_by(&self, placement: &Placement) -> bool {
+        placement.decided_at_ms() > self.order.operation_started_at_ms
+            && placement.writes_at(None) != Some(&self.cluster)
     }
 
     /// The cluster at which the instances must be told to serve, if no operation is running and they do not serve there yet. An
     /// operation may have given up a step, been lost, or not have known of the gateway.
-    pub fn is_due_at<'a>(&self, record: &'a ActiveRecord) -> Option<&'a str> {
-        let is_current = record.operation_started_at_ms >= self.order.operation_started_at_ms;
-        record
-            .writes_at()
+    pub fn is_due_at<'a>(&self, placement: &'a Placement) -> Option<&'a str> {
+        let is_current = placement.decided_at_ms() >= self.order.operation_started_at_ms;
+        placement
+            .writes_at(None)
             .filter(|cluster| is_current && (self.phase != Phase::Serving || self.cluster != *cluster))
     }
 }
@@ -197,7 +197,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::operation::{Operation, OperationKind, Options, Step};
+    use crate::operation::OperationKind;
+    use crate::placement::tests::Pair;
 
     proptest! {
         #[test]
@@ -232,15 +233,11 @@ mod tests {
 
     #[test]
     fn instances_follow_a_move_that_did_not_direct_them() {
-        let mut failover = Operation::new("east--west", OperationKind::Failover, Options::default(), 5_000);
-        for step in [Step::CloseSource, Step::OpenTarget] {
-            failover.begin(step, 5_000);
-            failover.finish(String::new(), true, 5_000);
-        }
-        let record = ActiveRecord::of(&failover, ("east", "west"), None);
+        let record = Pair { now_ms: 5_000, ..Pair::new() }.after(OperationKind::Failover, "").placement;
         let first = Directive::first("east".to_owned(), None);
         assert_eq!((first.is_overtaken_by(&record), first.is_due_at(&record)), (true, Some("west")));
-        let switched = first.switched_to("west", &record, StoredArrival { operation: failover.id, parts: 1 });
+        let switched =
+            first.switched_to("west", &record, StoredArrival { operation: String::new(), parts: 1 });
         assert_eq!(
             (switched.term, switched.is_overtaken_by(&record), switched.is_due_at(&record)),
             (Term(1), false, None)

@@ -1,11 +1,9 @@
-//! The steps of promote, failover, reverse and failback: which follow each other, which can be undone, and which side is open for
-//! writes after each. A flow copies from its source to its target; its reverse flow copies back.
+//! What somebody asks of a flow, and the journal of what was done about it. A flow copies from its source to its target; its reverse flow
+//! copies back.
 
-// How long a step may take.
-mod deadline;
-// An operation and how far it is.
-mod progress;
-// What is done, one at a time.
+// An operation and its steps so far.
+mod journal;
+// The names of the steps.
 mod step;
 
 use serde::de::Error as _;
@@ -14,8 +12,7 @@ use serde_json::{Map, Value};
 use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
-pub use deadline::Deadline;
-pub use progress::{AbortError, Next, Operation, OperationState, StepRecord, Superseded};
+pub use journal::{Operation, OperationState, StepRecord, Superseded};
 pub use step::{Direction, Side, Step};
 
 /// What is done with a flow.
@@ -134,80 +131,9 @@ impl Options {
     }
 }
 
-/// Makes the cluster that clients have left a copy of the active one, whatever it has lost or kept.
-const BRING_UP_TO_DATE: [Step; 4] = [Step::PauseFlow, Step::CloseSource, Step::CountUnsent, Step::RunReverse];
-/// Takes clients to a cluster that is up to date, and turns the copy round.
-const HAND_OVER: [Step; 10] = [
-    Step::CloseSource,
-    Step::AwaitQuietSource,
-    Step::Drain,
-    Step::OpenTarget,
-    Step::SyncGroups,
-    Step::AwaitGroups,
-    Step::SendClientsAway,
-    Step::Compare,
-    Step::PauseFlow,
-    Step::RunReverse,
-];
-
-impl OperationKind {
-    /// What is done, in this order.
-    pub fn steps(self, options: Options) -> Vec<Step> {
-        use Step::{
-            CatchUpBack, Check, CloseSource, CommitGroups, OpenTarget, PauseFlow, PauseReverse, RunReverse,
-            SettleUnsent,
-        };
-        let mut steps = match self {
-            Self::Promote => [&[Check, PauseReverse][..], &HAND_OVER].concat(),
-            Self::Failover => vec![Check, CommitGroups, CloseSource, PauseFlow, OpenTarget],
-            Self::Reverse => BRING_UP_TO_DATE.to_vec(),
-            Self::Failback => [
-                &[Check][..],
-                &BRING_UP_TO_DATE,
-                &[SettleUnsent, CatchUpBack],
-                &HAND_OVER.map(Step::turned_back),
-            ]
-            .concat(),
-        };
-        if self == Self::Promote && options.unsent == Unsent::Replay {
-            steps.insert(1, SettleUnsent);
-        }
-        if !options.reverse && self == Self::Promote {
-            steps.retain(|step| *step != RunReverse);
-        }
-        steps
-    }
-
-    /// Adds what the clients of a gateway need. They are held before their side is closed, so that they never meet the denial, and
-    /// released only after the other side is open.
-    fn with_gateway_steps(self, steps: Vec<Step>) -> Vec<Step> {
-        let with_additions = |step: Step| match self {
-            _ if step.is_final() => vec![Step::CarryClients, step, Step::SwitchGateways],
-            Self::Failover if step == Step::CommitGroups => vec![Step::HoldGateways, step],
-            Self::Promote | Self::Failback if step.opens() == Some((self.leaves(), false)) => {
-                vec![Step::PrepareGateways, Step::HoldGateways, step]
-            }
-            _ => vec![step],
-        };
-        steps.into_iter().flat_map(with_additions).collect()
-    }
-
-    /// The same as a drill: canary records come before clients are touched, and after both producers and groups may move.
-    pub fn drill_steps(self, options: Options) -> Vec<Step> {
-        let (before, moved) = match self {
-            Self::Promote => (Step::Check, Step::SyncGroups),
-            Self::Failover => (Step::Check, Step::OpenTarget),
-            Self::Failback => (Step::CatchUpBack, Step::SyncGroupsBack),
-            Self::Reverse => return self.steps(options),
-        };
-        let with_additions = |step| match step {
-            _ if step == before => vec![step, Step::CopyCanary],
-            _ if step == moved => vec![step, Step::WriteCanary, Step::AwaitClients],
-            _ => vec![step],
-        };
-        self.steps(options).into_iter().flat_map(with_additions).collect()
-    }
+/// Whether an operation has given this reason for a change of a flow.
+pub fn is_reason_of_operation(reason: &str) -> bool {
+    reason
+        .split_once(": ")
+        .is_some_and(|(name, _)| OperationKind::VARIANTS.iter().any(|kind| kind.as_str() == name))
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,4 +1,4 @@
-//! What is done, one at a time. Each step can be done again after a crash.
+//! The names under which journals and reports show what was done.
 
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
@@ -149,22 +149,6 @@ impl Step {
         self.into()
     }
 
-    /// The name that a step of a planned move has on the way to the source.
-    pub(super) fn turned_back(self) -> Self {
-        match self {
-            Self::CloseSource => Self::CloseTarget,
-            Self::AwaitQuietSource => Self::AwaitQuietTarget,
-            Self::Drain => Self::DrainBack,
-            Self::OpenTarget => Self::OpenSource,
-            Self::SyncGroups => Self::SyncGroupsBack,
-            Self::AwaitGroups => Self::AwaitGroupsBack,
-            Self::Compare => Self::CompareBack,
-            Self::PauseFlow => Self::PauseReverse,
-            Self::RunReverse => Self::RunFlow,
-            other => other,
-        }
-    }
-
     /// Which side applications may write to after it, and whether they may.
     pub fn opens(self) -> Option<(Side, bool)> {
         match self {
@@ -185,21 +169,7 @@ impl Step {
         }
     }
 
-    /// What takes it back; none where nothing is left to be taken back.
-    pub fn undone_by(self) -> Option<Self> {
-        match self {
-            Self::CloseSource => Some(Self::OpenSource),
-            Self::CloseTarget => Some(Self::OpenTarget),
-            Self::PauseFlow => Some(Self::RunFlow),
-            Self::PauseReverse => Some(Self::RunReverse),
-            Self::RunReverse => Some(Self::PauseReverse),
-            Self::PrepareGateways | Self::HoldGateways => Some(Self::ReleaseGateways),
-
-            _ => None,
-        }
-    }
-
-    /// From here on clients may have moved: it is finished, not taken back.
+    /// From here on clients may have moved, so the operation can no longer be aborted.
     pub fn is_final(self) -> bool {
         matches!(self, Self::OpenSource | Self::OpenTarget)
     }

@@ -169,7 +169,8 @@ fn downtimes(operation: &Operation) -> Measurements {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::{Next, OperationKind, Options};
+    use crate::operation::{OperationKind, Options};
+    use crate::reconcile::planned_steps;
     use crate::report::Findings;
 
     /// Each step takes a second.
@@ -177,14 +178,15 @@ mod tests {
         let mut operation =
             Operation { is_drill: true, ..Operation::new("a--b", kind, Options::default(), 0) };
         let mut now_ms = 0;
-        while let Next::Do(step) = operation.next() {
+        for step in planned_steps(&operation) {
             operation.begin(step, now_ms);
             now_ms += 1_000;
             match given_up == Some(step) {
-                true => operation.give_up("too late".to_owned(), now_ms),
-                false => operation.finish(String::new(), true, now_ms),
+                true => operation.give_up(step, "too late".to_owned(), now_ms),
+                false => operation.finish(step, String::new(), true, now_ms),
             }
         }
+        operation.end(None, now_ms);
         let findings = Findings { active_groups: vec!["billing".to_owned()], ..Findings::default() };
         Drill::of_operation(&Report::new("0.1.0", operation, findings)).expect("a drill")
     }

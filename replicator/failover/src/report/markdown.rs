@@ -327,7 +327,7 @@ mod tests {
                 "- Result: incomplete: no hook ran\n",
             ),
             (
-                |operation, _| operation.give_up("slow".to_owned(), 1),
+                |operation, _| operation.give_up(Step::Check, "slow".to_owned(), 1),
                 Outcome::Incomplete,
                 "check was given up: slow\n",
             ),

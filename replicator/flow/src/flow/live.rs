@@ -19,8 +19,8 @@ pub(super) struct LiveFlow {
     pub(super) requests: Arc<Requests>,
     /// Greater with each change.
     pub(super) version: u64,
-    /// A move has given the flow a role, so its source may have records that came from its target.
-    pub(super) has_role: bool,
+    /// A move has involved the flow, so its source may have records that came from its target.
+    pub(super) has_moved: bool,
     pub(super) has_unsent_at_target: bool,
     pub(super) pairing: Pairing,
 }
@@ -45,7 +45,7 @@ impl LiveFlow {
             rules,
             requests: settings.requests.clone(),
             version: settings.version,
-            has_role: settings.role_generation > 0,
+            has_moved: settings.copies_generation > 0,
             has_unsent_at_target: settings.has_unsent_at_target,
             pairing: settings.pairing,
         })

@@ -3,7 +3,8 @@
 //! A note has the form of a flow's document.
 
 use serde::de::DeserializeOwned;
-use strait_failover::role::Role;
+use strait_failover::placement::Placement;
+use strait_failover::placement::earlier::Stored;
 use strait_replicator_core::state_record::{Key, Setting, State, Value};
 
 use crate::clock::unix_ms;
@@ -13,8 +14,6 @@ use crate::state_topic::{DamagedDocument, Isolation, StateError, StateTopic, Sta
 const PREFIX: &str = "document/";
 /// A document consists of numbered parts, and a note always fits into the first.
 const SUFFIX: &str = "#0";
-/// The document of a pair that says where its clients work.
-pub(super) const ACTIVE: &str = "active";
 /// A flow has this note if it has ever run without a producer id. Its copies stay in the log after `delivery` has changed.
 pub const ANONYMOUS_COPIES: &str = "pair-anonymous-copies";
 
@@ -82,8 +81,11 @@ pub(super) fn parse_each<'a, T: DeserializeOwned>(
 
 /// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.
 pub(super) fn has_operation_between(state: &State, flow: &Flow) -> bool {
-    let documents =
-        [key(&flow.pair_id(), ACTIVE), key(&flow.id(), "operation"), key(&flow.reversed().id(), "operation")];
+    let documents = [
+        key(&flow.pair_id(), Placement::DOCUMENT),
+        key(&flow.id(), "operation"),
+        key(&flow.reversed().id(), "operation"),
+    ];
     documents.iter().any(|document| state.get(document).is_some())
 }
 
@@ -122,13 +124,21 @@ pub(super) fn owners<'a>(state: &'a State, name: &str) -> impl Iterator<Item = &
         .map(|(key, _)| key.flow())
 }
 
-/// The role that moves have given to a flow. One that is damaged is left out, because the flow's settings then hold the flow.
-pub(super) fn role(state: &State, flow: &str) -> Option<Role> {
-    let name = format!("{}{flow}", Role::DOCUMENTS);
-    owners(state, &name).find_map(|pair| document(state, pair, &name).ok()?)
+/// The placement of a pair.
+pub(super) fn placement(state: &State, pair: &str) -> Result<Option<Placement>, DamagedDocument> {
+    Ok(document(state, pair, Placement::DOCUMENT)?.and_then(Stored::into_placement))
 }
 
-/// Whether a flow copies back from the cluster to which clients have moved.
-pub(super) fn is_running_way_back(state: &State, flow: &str) -> bool {
-    role(state, flow).is_some_and(|role| role.derived.is_some() && !role.is_held)
+/// The placement of a flow's pair. One that is damaged is left out, because the flow's settings then hold the flow.
+pub(super) fn placement_of(state: &State, flow: &str) -> Option<Placement> {
+    let (source, target) = flow.split_once("--")?;
+    placement(state, &Flow::new(source, target).pair_id()).ok()?
+}
+
+/// The placement of a flow's pair, if that flow is a derived way back and is running.
+pub(super) fn running_way_back(state: &State, flow: &str) -> Option<Placement> {
+    placement_of(state, flow).filter(|placement| {
+        let wanted = placement.wanted(placement.away(), false, String::clone);
+        placement.flow_from(placement.away()) == flow && wanted.is_derived && !wanted.is_held
+    })
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Cluster;
-use strait_failover::active_side::ActiveRecord;
+use strait_failover::placement::Placement;
 use strait_replicator_core::copy::{
     BatchProducer, CopiedTopic, Feed, FlowProducers, Identities, Identity, Origin, OtherWriters,
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of,
@@ -17,7 +17,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_schemas::SchemaLeftovers;
 use tracing::{debug, warn};
 
-use super::notes::{ACTIVE, has_operation_between};
+use super::notes::has_operation_between;
 use super::restart::restart_record;
 use super::{Leftovers, notes};
 use crate::configuration::Flow;
@@ -186,11 +186,11 @@ impl Provenance {
         Ok(feeds.map(conflict).collect())
     }
 
-    /// The records of the active side that the source stores, if one of these feeds is new and has passed another cluster.
+    /// The placements that the source stores, if one of these feeds is new and has passed another cluster.
     fn moves_elsewhere<'a>(
         &self,
         mut feeds: impl Iterator<Item = &'a Feed>,
-    ) -> Result<Vec<ActiveRecord>, StateError> {
+    ) -> Result<Vec<Placement>, StateError> {
         let (route, source) = (self.producers.route(), &self.source_view.state);
         if feeds.all(|feed| {
             feed.origin_cluster_id == route.source_cluster_id
@@ -198,8 +198,8 @@ impl Provenance {
         }) {
             return Ok(Vec::new());
         }
-        let records = notes::owners(source, ACTIVE)
-            .filter_map(|pair| notes::document(source, pair, ACTIVE).transpose());
+        let records = notes::owners(source, Placement::DOCUMENT)
+            .filter_map(|pair| notes::placement(source, pair).transpose());
         Ok(records.collect::<Result<_, _>>()?)
     }
 
@@ -236,8 +236,8 @@ impl Provenance {
     /// was last read. That is so if clients have moved to the target, or if the records come from the cluster that the target has replaced.
     pub(super) fn is_outdated(&self, flow: &Flow, topic: &str) -> Result<bool, StateError> {
         // A move along this flow leaves the unsent records out itself.
-        let is_target_active = self.active_record(flow)?.is_some_and(|record| {
-            record.has_all_at(&flow.target) && record.term > 0 && record.flow() != flow.id()
+        let is_target_active = self.placement(flow)?.is_some_and(|record| {
+            record.has_all_at(&flow.target) && record.term() > 0 && !record.is_left(&flow.source)
         });
         let (route, source) = (self.producers.route(), &self.source_view.state);
         Ok(is_target_active || has_records_of_replaced_target(route, &flow.target, source, topic))
@@ -255,11 +255,11 @@ impl Provenance {
             _ => None,
         });
         // A position that a move has stored does not name its remote topic yet.
-        let ways_back = BTreeMap::from_iter(BTreeSet::from_iter(writers).into_iter().filter_map(|id| {
-            let derived = notes::role(source, id).filter(|role| !role.is_held)?.derived?;
-            let flow = Flow::new(derived.source, derived.target).with_settings(derived.settings).ok()?;
-            Some((id, (flow.policy().ok()?, flow)))
-        }));
+        let ways_back = BTreeMap::from_iter(
+            BTreeSet::from_iter(writers)
+                .into_iter()
+                .filter_map(|id| Some((id, notes::running_way_back(source, id)?))),
+        );
         if ways_back.is_empty() {
             return Ok(BTreeSet::new());
         }
@@ -270,8 +270,7 @@ impl Provenance {
             (Key::Position { flow, topic, .. }, Value::Position(position))
                 if position.source_offset < position.refill().end =>
             {
-                let (policy, flow) = ways_back.get(flow.as_str())?;
-                Some(policy.remote_topic(flow.name_of_source(), topic))
+                ways_back.get(flow.as_str())?.original_name(topic)
             }
             _ => None,
         });
@@ -279,8 +278,8 @@ impl Provenance {
     }
 
     /// Where clients work, as the source's state topic was last read.
-    fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, StateError> {
-        Ok(notes::document(&self.source_view.state, &flow.pair_id(), ACTIVE)?)
+    fn placement(&self, flow: &Flow) -> Result<Option<Placement>, StateError> {
+        Ok(notes::placement(&self.source_view.state, &flow.pair_id())?)
     }
 
     /// The leftovers at the source, as its state topic was last read.
@@ -358,7 +357,7 @@ impl Provenance {
         if OtherWriters::of(self.producers.route(), source, &self.target_view.state).at_source.is_empty() {
             return Ok(None);
         }
-        let is_active = self.active_record(flow)?.is_some_and(|record| record.has_all_at(&flow.target));
+        let is_active = self.placement(flow)?.is_some_and(|record| record.has_all_at(&flow.target));
         Ok(Some(Returned {
             topics: self.arriving_topics(),
             is_target_standby: has_operation_between(source, flow) && !is_active,

@@ -17,8 +17,8 @@ pub struct FlowSettings {
     pub requests: Arc<Requests>,
     /// When somebody asked for a restart last, milliseconds since 1970.
     pub restarted_at_ms: i64,
-    /// The generation of the newest role that is known for this flow; 0 if no move has given it one.
-    pub role_generation: i64,
+    /// Grows whenever a move makes a flow of this pair begin or stop; 0 if none has.
+    pub copies_generation: i64,
     /// A failover may have left records that exist only at the target, and nobody has decided about them yet.
     pub has_unsent_at_target: bool,
     pub pairing: Pairing,
@@ -65,7 +65,7 @@ impl FlowSettings {
             flow: Arc::new(flow),
             requests: Arc::default(),
             restarted_at_ms: 0,
-            role_generation: 0,
+            copies_generation: 0,
             has_unsent_at_target: false,
             pairing: Pairing::default(),
             is_known: false,

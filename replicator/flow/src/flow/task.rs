@@ -174,11 +174,11 @@ impl ShardContext {
             () = &mut ended => return Ok(CopyTaskEnd::Stopped { is_clean: false }),
         };
         // A move may have held the flow and found it without an owner just before this claim, and may now be replacing its positions.
-        if ownership.role_generation > settings.role_generation {
-            let (is_clean, stored) = (ownership.follows_clean_stop, ownership.role_generation);
+        if ownership.copies_generation > settings.copies_generation {
+            let (is_clean, stored) = (ownership.follows_clean_stop, ownership.copies_generation);
             ownership.release(is_clean).await;
             let mut newer = self.settings.clone();
-            drop(timeout(RESTART_BACKOFF, newer.wait_for(|newer| newer.role_generation >= stored)).await);
+            drop(timeout(RESTART_BACKOFF, newer.wait_for(|newer| newer.copies_generation >= stored)).await);
             return Ok(CopyTaskEnd::Stopped { is_clean });
         }
         let started = tokio::select! {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways;
+use strait_failover::placement::Placement;
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::shares::Shard;
 pub use strait_replicator_core::state_record::Isolation;
@@ -91,7 +91,7 @@ impl StateView {
     /// A view that has only the records of gateways, and the active sides.
     pub fn of_gateways() -> Self {
         Self::keeping(Kept::without_positions(Some(
-            |key| matches!(key, Key::Setting { flow, name } if gateways::is_owner(flow) || name == ActiveRecord::RECORD),
+            |key| matches!(key, Key::Setting { flow, name } if gateways::is_owner(flow) || name == Placement::RECORD),
         )))
     }
 

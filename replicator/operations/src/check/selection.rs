@@ -7,7 +7,7 @@ use strait_replicator_core::selection::{IdlePattern, TopicFilter};
 use strait_replicator_flow::configuration::Flow;
 
 use super::report::{Finding, Level, MatchingTopic};
-use crate::failover::way_back::derive;
+use crate::control::way_back::derive;
 use crate::permissions::comparison::{Access, Answers};
 use crate::permissions::needs::{Name, ResourceType, Selected};
 

@@ -1,19 +1,19 @@
 //! What each flow is to run on: the settings of the configuration file, with those in their place that somebody changed
 //! while it was running. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use strait_failover::role::{DerivedFlow, Role};
+use strait_failover::placement::{Placement, Wanted};
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_core::topic_plan::Pairing;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
-use super::{inherited, told};
+use super::{told, way_back};
 
 /// Begins the names of the records that hold documents.
 pub(super) const DOCUMENT: &str = "document/";
@@ -29,8 +29,8 @@ pub(crate) type Settings = BTreeMap<String, Setting>;
 /// The same of all flows to one target.
 pub(super) type SettingsOfFlows = BTreeMap<String, Settings>;
 
-/// By the id of the flow.
-pub(super) type Roles = BTreeMap<String, Role>;
+/// By pair. `None` stands for a placement that cannot be parsed.
+pub(super) type Placements = BTreeMap<String, Option<Placement>>;
 
 /// What the record of a flow's existence says.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
@@ -65,10 +65,11 @@ pub struct DesiredFlow {
     /// The file or a change pauses it, whether or not a move holds it too.
     pub(crate) is_paused_by_user: bool,
     /// It is already applied to `flow`.
-    pub(super) role: Role,
-    /// That of the newest role with this flow's id, even if the flow does not inherit that role.
-    role_generation: i64,
-    has_unsent_at_target: bool,
+    pub(super) wanted: Wanted,
+    /// The same for the other direction, in which there may be no flow.
+    pub(super) opposite: Wanted,
+    /// If Strait has derived the flow: its settings without the changes of users.
+    pub(super) derived: Option<Flow>,
     pairing: Pairing,
     /// What was changed, by key.
     pub changed: Settings,
@@ -87,7 +88,7 @@ pub(super) fn request_name(topic: &str, partition: i32) -> String {
 pub(super) fn desired(
     configuration: &Configuration,
     changes: &BTreeMap<String, SettingsOfFlows>,
-    roles: &Roles,
+    placements: &Placements,
 ) -> BTreeMap<String, DesiredFlow> {
     let mut flows = BTreeMap::new();
     for flow in &configuration.flows {
@@ -107,62 +108,76 @@ pub(super) fn desired(
             }
         }
     }
-    for (id, role) in roles {
-        let role = &mut role.clone();
-        if let Some(derived) = &mut role.derived {
-            let are_known = [&derived.source, &derived.target]
-                .iter()
-                .all(|alias| configuration.clusters.contains_key(*alias));
-            // A flow that a user has put in the place of the derived one does not inherit its role.
-            if !are_known || flows.contains_key(id) {
-                continue;
-            }
-            if let Some(configured) = flows.get(&format!("{}--{}", derived.target, derived.source)) {
-                inherited::follow(derived, &configured.flow);
-            }
-            let settings = changes.get(&derived.target).and_then(|of_target| of_target.get(id));
-            let found = desired_flow(&derived_flow(derived), false, settings.unwrap_or(&Settings::new()));
-            flows.extend(found.map(|found| (id.clone(), found)));
-        }
-        if let Some(found) = flows.get_mut(id) {
-            apply_role(&mut found.flow, role);
-            found.role = role.clone();
-        }
+    for placement in placements.values().flatten() {
+        let (id, configured) =
+            (placement.flow_from(placement.away()), flows.get(&placement.flow_from(placement.home())));
+        let Some((names, configured)) =
+            placement.way_back_names().zip(configured).filter(|_| !flows.contains_key(&id))
+        else {
+            continue;
+        };
+        let none = Settings::new();
+        let settings =
+            changes.get(placement.home()).and_then(|of_target| of_target.get(&id)).unwrap_or(&none);
+        let derived = way_back::of_pair(&configured.flow, names, settings);
+        flows.extend(
+            desired_flow(&derived, false, settings)
+                .map(|found| (id, DesiredFlow { derived: Some(derived), ..found })),
+        );
     }
-    let pairings =
-        Vec::from_iter(flows.values().map(|found| pairing(found, flows.get(&found.flow.reversed().id()))));
-    for ((id, found), pairing) in flows.iter_mut().zip(pairings) {
-        found.pairing = pairing;
-        found.role_generation = roles.get(id).map_or(0, |role| role.generation);
-        found.has_unsent_at_target =
-            roles.get(&found.flow.reversed().id()).is_some_and(Role::may_have_unsent);
+    let placed = Vec::from_iter(flows.values().map(|found| {
+        let (flow, opposite) = (&found.flow, flows.get(&found.flow.reversed().id()));
+        let [wanted, back] = [(&flow.source, Some(found), opposite), (&flow.target, opposite, Some(found))]
+            .map(|(source, leaving, arriving)| {
+                wanted(placements.get(&flow.pair_id()), source, leaving, arriving)
+            });
+        let pairing = match opposite {
+            Some(_) if wanted.is_derived || back.is_derived => {
+                Pairing::TakingTurns { follows_failover: back.has_unsent }
+            }
+            Some(opposite) if !opposite.is_paused_by_user => Pairing::TwoWay,
+            _ => Pairing::OneWay,
+        };
+        (wanted, back, pairing)
+    }));
+    for (found, (wanted, opposite, pairing)) in flows.values_mut().zip(placed) {
+        obey(&mut found.flow, &wanted);
+        (found.wanted, found.opposite, found.pairing) = (wanted, opposite, pairing);
     }
     flows
 }
 
-fn pairing(flow: &DesiredFlow, opposite: Option<&DesiredFlow>) -> Pairing {
-    match opposite {
-        Some(opposite) if flow.role.derived.is_some() || opposite.role.derived.is_some() => {
-            Pairing::TakingTurns { follows_failover: opposite.role.has_unsent }
-        }
-        Some(opposite) if !opposite.is_paused_by_user => Pairing::TwoWay,
-        _ => Pairing::OneWay,
-    }
+/// What the `placement` of a pair means for the direction from `source`, given the flows that leave it and arrive there.
+fn wanted(
+    placement: Option<&Option<Placement>>,
+    source: &str,
+    leaving: Option<&DesiredFlow>,
+    arriving: Option<&DesiredFlow>,
+) -> Wanted {
+    let placement = match placement {
+        None => return Wanted::default(),
+        Some(None) => return Wanted::unreadable(),
+        Some(Some(placement)) => placement,
+    };
+    let names =
+        arriving.and_then(|arriving| Some((arriving.flow.policy().ok()?, arriving.flow.name_of_source())));
+    let remote_name = |topic: &String| {
+        names.as_ref().map_or_else(|| topic.clone(), |(policy, alias)| policy.remote_topic(alias, topic))
+    };
+    let wanted =
+        placement.wanted(source, leaving.is_none_or(|leaving| leaving.derived.is_none()), remote_name);
+    Wanted { is_held: wanted.is_held && leaving.is_some(), ..wanted }
 }
 
-pub(super) fn apply_role(flow: &mut Flow, role: &Role) {
-    flow.paused |= role.is_held;
-    role.exclude_moved(&mut flow.topics_exclude);
-    flow.paused_topics.extend(role.blocked_topics());
+/// Makes a flow copy only what the placement of its pair wants.
+pub(super) fn obey(flow: &mut Flow, wanted: &Wanted) {
+    flow.paused |= wanted.is_held;
+    wanted.exclude(&mut flow.topics_exclude);
+    flow.paused_topics.extend(blocked_topics(wanted));
 }
 
-/// A derived flow without the changes of users. It stays paused if this version does not understand its settings.
-pub(super) fn derived_flow(derived: &DerivedFlow) -> Flow {
-    let mut flow = Flow::new(&derived.source, &derived.target);
-    flow.with_settings(derived.settings.clone()).unwrap_or_else(|_| {
-        flow.paused = true;
-        flow
-    })
+pub(super) fn blocked_topics(wanted: &Wanted) -> BTreeSet<String> {
+    wanted.blocked_by.iter().map(|open| open.remote_topic.clone()).collect()
 }
 
 /// One flow with what was changed of it; none where it was deleted. A daemon may start with a file that rules out an earlier change.
@@ -192,9 +207,9 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         is_of_file,
         is_paused_by_user: false,
         changed: Settings::new(),
-        role: Role::default(),
-        role_generation: 0,
-        has_unsent_at_target: false,
+        wanted: Wanted::default(),
+        opposite: Wanted::default(),
+        derived: None,
         pairing: Pairing::default(),
         requests: Requests::new(),
         restarted_at_ms: 0,
@@ -256,8 +271,8 @@ impl DesiredFlow {
         FlowSettings {
             requests: Arc::new(self.requests.clone()),
             restarted_at_ms: self.restarted_at_ms,
-            role_generation: self.role_generation,
-            has_unsent_at_target: self.has_unsent_at_target,
+            copies_generation: self.wanted.generation,
+            has_unsent_at_target: self.opposite.may_have_unsent(),
             pairing: self.pairing,
             is_known,
             ..FlowSettings::new(self.flow.clone())
@@ -268,6 +283,9 @@ impl DesiredFlow {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use strait_failover::operation::{Operation, OperationKind, Options};
+    use strait_failover::placement::{self, Phase};
+    use strait_failover::topic_set::TopicSet;
     use strait_replicator_flow::configuration::Cluster;
 
     fn setting(value: &str) -> Setting {
@@ -303,34 +321,7 @@ mod tests {
 
     fn changed(flow: &str, target: &str, table: &[(&str, &str)]) -> BTreeMap<String, DesiredFlow> {
         let of_target = SettingsOfFlows::from([(flow.to_owned(), settings(table))]);
-        desired(&configuration(), &BTreeMap::from([(target.to_owned(), of_target)]), &Roles::new())
-    }
-
-    #[test]
-    fn roles_hold_one_flow_and_derive_the_other() {
-        let way_back = DerivedFlow::new(
-            "b".to_owned(),
-            "a".to_owned(),
-            Map::from_iter([("rename".to_owned(), "identity".into())]),
-        );
-        let roles = Roles::from([
-            ("a--b".to_owned(), Role::default().changed(1, |role| role.is_held = true)),
-            ("b--a".to_owned(), Role::default().changed(1, |role| role.derived = Some(way_back))),
-        ]);
-        let with_changes = |table: &[(&str, &str)]| {
-            let of_target = |flow: &str| SettingsOfFlows::from([(flow.to_owned(), settings(table))]);
-            desired(
-                &configuration(),
-                &[("b".to_owned(), of_target("a--b")), ("a".to_owned(), of_target("b--a"))].into(),
-                &roles,
-            )
-        };
-        let flows = with_changes(&[("paused", "false"), ("rate_limit_bytes", "7")]);
-        assert!(flows["a--b"].flow.paused, "no change of a user ends a hold");
-        assert!(!flows["a--b"].is_paused_by_user);
-        let back = &flows["b--a"].flow;
-        assert_eq!((back.paused, back.rate_limit_bytes, back.rename.name()), (false, 7, "identity"));
-        assert!(with_changes(&[(EXISTENCE, r#""deleted""#)]).is_empty());
+        desired(&configuration(), &BTreeMap::from([(target.to_owned(), of_target)]), &Placements::new())
     }
 
     #[test]
@@ -377,15 +368,47 @@ mod tests {
     }
 
     #[test]
-    fn a_way_back_follows_the_groups_of_its_flow_and_keeps_the_topics_of_its_move() {
-        let stored = Map::from_iter(["groups", "topics"].map(|key| (key.to_owned(), Value::from(["old"]))));
-        let role = Role::default()
-            .changed(1, |role| role.derived = Some(DerivedFlow::new("b".to_owned(), "a".to_owned(), stored)));
+    fn a_placement_holds_one_flow_and_derives_the_other_from_it() {
+        let promote = Operation::new("a--b", OperationKind::Promote, Options::default(), 1);
         let mut configuration = configuration();
+        let placement = Placement::new("a", "b").changed(|placement| {
+            placement.begin(placement::Request::new(&promote, "a", TopicSet::ALL));
+            for phase in [Phase::Leaving, Phase::Opening, Phase::MovingGroups, Phase::Serving] {
+                placement.enter(phase, 1);
+            }
+            placement.derive_way_back(
+                way_back::names_to_keep(&configuration.flows[0], &[].into()).expect("names"),
+            );
+            placement.feed("a");
+        });
+        let placements = Placements::from([(configuration.flows[0].pair_id(), Some(placement))]);
         (configuration.flows[0].groups, configuration.flows[0].topics) =
-            (vec!["new".to_owned()], vec!["new".to_owned()]);
-        let flows = desired(&configuration, &BTreeMap::new(), &Roles::from([("b--a".to_owned(), role)]));
-        assert_eq!(flows["b--a"].flow.groups, ["new"]);
-        assert_eq!(flows["b--a"].flow.topics, ["old"]);
+            (vec!["billing".to_owned()], vec!["orders".to_owned()]);
+        let with_changes = |configuration: &Configuration, table: &[(&str, &str)]| {
+            let of_target = |flow: &str| SettingsOfFlows::from([(flow.to_owned(), settings(table))]);
+            desired(
+                configuration,
+                &[("b".to_owned(), of_target("a--b")), ("a".to_owned(), of_target("b--a"))].into(),
+                &placements,
+            )
+        };
+        let flows = with_changes(&configuration, &[("paused", "false"), ("rate_limit_bytes", "7")]);
+        assert!(
+            flows["a--b"].flow.paused && !flows["a--b"].is_paused_by_user,
+            "no change of a user ends a hold"
+        );
+        let back = &flows["b--a"].flow;
+        assert_eq!(
+            (back.paused, back.rate_limit_bytes, &*back.groups[0], &*back.topics[0]),
+            (false, 7, "billing", r"a\.(?:orders)")
+        );
+        assert!(with_changes(&configuration, &[(EXISTENCE, r#""deleted""#)]).is_empty());
+
+        configuration.flows[0].separator = "_".to_owned();
+        assert_eq!(
+            with_changes(&configuration, &[])["b--a"].flow.topics,
+            back.topics,
+            "moved clients keep their names"
+        );
     }
 }

@@ -55,6 +55,28 @@ impl<T> Document<T> {
     }
 }
 
+impl<T: Serialize> Document<T> {
+    /// The records that hold this content.
+    fn records(&self, content: &T) -> Result<Vec<(String, Setting)>, ControlError> {
+        let name = &*self.name;
+        let text = serde_json::to_string(content)
+            .map_err(|error| ControlError::Configuration(format!("{name}: {error}")))?;
+        let (parts, at_ms) = (parts_of(&text), unix_ms());
+        if parts.len() > MOST_PARTS {
+            let limit = PART_BYTES * MOST_PARTS;
+            let detail = format!(
+                "{name} is too large to store: it has {} bytes, and the limit is {limit}",
+                text.len()
+            );
+            return Err(ControlError::Configuration(detail));
+        }
+        let part = |(number, value): (usize, &str)| {
+            (part_name(name, number), Setting { value: value.to_owned(), at_ms, ..Setting::default() })
+        };
+        Ok(parts.into_iter().enumerate().map(part).collect())
+    }
+}
+
 impl<T: DeserializeOwned> Document<T> {
     pub(super) fn find<'a>(
         &self,
@@ -216,26 +238,30 @@ impl Control {
         document: &Document<T>,
         content: &T,
     ) -> Result<(), ControlError> {
-        let name = &*document.name;
-        let text = serde_json::to_string(content)
-            .map_err(|error| ControlError::Configuration(format!("{name}: {error}")))?;
-        let parts = parts_of(&text);
-        if parts.len() > MOST_PARTS {
-            let limit = PART_BYTES * MOST_PARTS;
-            let detail = format!(
-                "{name} is too large to store: it has {} bytes, and the limit is {limit}",
-                text.len()
-            );
-            return Err(ControlError::Configuration(detail));
-        }
-        let count = parts.len();
-        let at_ms = unix_ms();
-        let part = |(number, value): (usize, &str)| {
-            let setting = Setting { value: value.to_owned(), at_ms, ..Setting::default() };
-            (part_name(name, number), setting)
-        };
-        let written = parts.into_iter().enumerate().map(part).collect();
-        self.write_parts((alias, owner), written, self.part_names(owner, name, count)).await
+        let written = document.records(content)?;
+        let removed = self.part_names(owner, &document.name, written.len());
+        self.write_parts((alias, owner), written, removed).await
+    }
+
+    /// The same for content that depends on what is known. No other task of this daemon writes to the cluster between the two.
+    pub(super) async fn write_document_if<T: Serialize>(
+        &self,
+        alias: &str,
+        owner: &str,
+        document: &Document<T>,
+        content: impl FnOnce(&Known) -> Option<T>,
+    ) -> Result<(), ControlError> {
+        let kept = self.kept(alias).ok_or_else(|| ControlError::NoFlow(owner.to_owned()))?;
+        let mut kept = kept.lock().await;
+        let Some(content) = content(&self.known()) else { return Ok(()) };
+        let written = document.records(&content)?;
+        let removed = self.part_names(owner, &document.name, written.len());
+        let settings = kept.write(owner, written, removed).await;
+        self.take_in(
+            alias,
+            settings.map_err(|source| ControlError::Target { alias: alias.to_owned(), source })?,
+        );
+        Ok(())
     }
 
     /// Removes a document.

@@ -2,13 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use strait_failover::role::DerivedFlow;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::configuration::{Configuration, Flow};
 use tracing::warn;
 use utoipa::ToSchema;
 
-use super::desired::{EXISTENCE, Existence, Settings, derived_flow, existence, is_override};
+use super::desired::{EXISTENCE, Existence, Settings, existence, is_override};
 use super::effective::{Changes, PAUSED};
 use super::{Control, Known};
 
@@ -97,12 +96,12 @@ impl Known {
         {
             for (id, stored) in flows {
                 let in_force = in_force.get(alias).and_then(|flows| flows.get(id)).unwrap_or(&none);
-                let derived = self.applied_roles.get(id).and_then(|role| role.derived.as_ref());
+                let derived = self.derived.get(id);
                 overrides.extend(of_flow(configuration, (alias, id), derived, stored, in_force));
             }
         }
         // While a move holds a flow, its pause changes nothing, and the move that ends the hold removes it.
-        let is_held = |flow: &str| self.applied_roles.get(flow).is_some_and(|role| role.is_held);
+        let is_held = |flow: &str| self.applied.get(flow).is_some_and(|wanted| wanted.is_held);
         overrides.retain(|one| !(one.key.as_deref() == Some(PAUSED) && is_held(&one.flow)));
         overrides
     }
@@ -131,7 +130,7 @@ impl Known {
 fn of_flow(
     configuration: &Configuration,
     (alias, id): (&str, &str),
-    derived: Option<&DerivedFlow>,
+    derived: Option<&Flow>,
     stored: &Settings,
     in_force: &Settings,
 ) -> Vec<Override> {
@@ -144,7 +143,7 @@ fn of_flow(
         {
             (Flow::new(source, target), Some(OverrideKind::Creates))
         }
-        (None, None) if let Some(derived) = derived => (derived_flow(derived), None),
+        (None, None) if let Some(derived) = derived => (derived.clone(), None),
         // The flow belongs to another daemon, or to no one any more.
         (None, _) => return Vec::new(),
     };

@@ -1,25 +1,27 @@
-//! Converts what the moves of earlier releases stored, when it is read. No other code knows these forms, and nothing writes them.
+//! Converts what the moves of earlier releases stored, when it is read. No other code knows these forms.
 //!
 //! Up to 0.3.0 there were no roles. A move paused its flow, added the moved topics to `topics_exclude`, and created the way back like a
-//! user's flow. Such changes become roles, and the next write to their cluster stores that result.
+//! user's flow. Such changes become roles, as 0.4.0 stored them, and the next write to their cluster stores that result. The roles, the
+//! record of the active side and the last operation then become a placement.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Operation, Side};
-use strait_failover::role::{DerivedFlow, Role, is_reason_of_operation};
+use strait_failover::operation::{Operation, is_reason_of_operation};
+use strait_failover::placement::Placement;
+use strait_failover::placement::earlier::{DerivedFlow, Remains, Role, Stored, at_target_after};
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::configuration::Flow;
 
+use super::Known;
 use super::desired::{EXISTENCE, Existence, Settings, SettingsOfFlows, existence, is_override};
 use super::documents::Document;
 use super::effective::PAUSED;
 use super::pause_end::pause_end;
 
-const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
+const ACTIVE: &Document<Stored> = &Document::new(Placement::DOCUMENT);
 const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
 /// Marks a created flow as a way back.
 const DERIVED: &str = "document/derived#0";
@@ -43,6 +45,59 @@ pub(super) fn operation(text: String) -> String {
     }
     stored.insert("source_answered".to_owned(), is_failover.into());
     Value::Object(stored).to_string()
+}
+
+/// The placements of the pairs of which an earlier release has stored something newer than this one has.
+pub(super) fn placements(known: &Known) -> BTreeMap<String, Placement> {
+    let mut pairs = BTreeMap::<String, Remains>::new();
+    for (pair, stored) in known.stored_placements.all() {
+        if let Ok(Stored::Earlier(record)) = stored {
+            let newest = &mut pairs.entry(pair.clone()).or_default().record;
+            *newest =
+                newest.take().into_iter().chain([(**record).clone()]).max_by_key(|record| record.generation);
+        }
+    }
+    for (pair, settings) in known.changes.values().flatten() {
+        if known.newest.contains_key(pair) && !pairs.contains_key(pair) {
+            continue;
+        }
+        for (flow, role) in ROLE.find_all(pair, [settings].into_iter()) {
+            let (roles, role) = (
+                &mut pairs.entry(pair.clone()).or_default().roles,
+                role.unwrap_or_else(|_| Role::unreadable()),
+            );
+            if roles.get(&flow).is_none_or(|newest| newest.generation < role.generation) {
+                roles.insert(flow, role);
+            }
+        }
+    }
+    for operation in known
+        .operations
+        .all()
+        .filter_map(|(_, stored)| stored.as_ref().ok())
+        .filter(|one| !one.steps.is_empty())
+    {
+        let Some(pair) =
+            operation.flow.split_once("--").map(|(source, target)| Flow::new(source, target).pair_id())
+        else {
+            continue;
+        };
+        // This version stores a placement before the first step.
+        if !pairs.contains_key(&pair)
+            && (known.newest.contains_key(&pair) || known.stored_placements.all().any(|(of, _)| *of == pair))
+        {
+            continue;
+        }
+        let newest = &mut pairs.entry(pair).or_default().operation;
+        *newest = newest.take().into_iter().chain([operation.clone()]).max_by_key(|one| one.started_at_ms);
+    }
+    let converted = pairs.into_iter().filter_map(|(pair, remains)| {
+        let placement = remains.convert()?;
+        let is_newer =
+            known.newest.get(&pair).is_none_or(|newest| newest.decided_at_ms() < placement.decided_at_ms());
+        is_newer.then_some((pair, placement))
+    });
+    converted.collect()
 }
 
 /// Converts the settings that one cluster stores, and returns the records that this has changed.
@@ -69,6 +124,10 @@ fn conversion(id: &str, stored: &SettingsOfFlows, of_file: &[Flow]) -> Option<Ve
     let (pair, document) = (Flow::new(source, target).pair_id(), ROLE.with_id(id));
     let before = document.find(&pair, stored.get(&pair).into_iter()).ok()?;
     let record = ACTIVE.find(&pair, stored.get(&pair).into_iter()).ok().flatten();
+    let record = record.and_then(|stored| match stored {
+        Stored::Earlier(record) => Some(record),
+        Stored::Current(_) => None,
+    });
     let last = operation_before_roles(id, settings);
     let (mut role, mut changed) = (before.clone().unwrap_or_default(), Vec::new());
     let mut replace =
@@ -86,9 +145,8 @@ fn conversion(id: &str, stored: &SettingsOfFlows, of_file: &[Flow]) -> Option<Ve
         defining.chain([EXISTENCE, DERIVED]).for_each(|name| replace(name, None));
     }
     // A user may give the same reason, so the reason counts only together with a trace of such a release.
-    let has_trace = is_way_back
-        || last.is_some()
-        || record.as_ref().is_some_and(|record| record.term == 0 && record.cluster_ids.is_empty());
+    let has_trace =
+        is_way_back || last.is_some() || record.as_ref().is_some_and(|record| record.predates_terms());
     if let Some(pause) =
         settings.get(PAUSED).filter(|pause| pause.value == "true" && has_trace && before.is_none())
     {
@@ -98,14 +156,14 @@ fn conversion(id: &str, stored: &SettingsOfFlows, of_file: &[Flow]) -> Option<Ve
         }
         // A move that met a timed pause stored none of its own.
         role.is_held |= pause_end(settings).is_some()
-            && last.as_ref().is_some_and(|last| last.is_open(Side::Target) && !last.is_partial());
+            && last.as_ref().is_some_and(|last| at_target_after(last) == TopicSet::ALL);
     }
     let is_split = last.is_some() || role.split().is_some() || record.is_some_and(|record| record.is_split());
     if let Some(change) = settings.get(TOPICS_EXCLUDE).filter(|_| is_split && !is_way_back)
         && let Some((moved, others)) = moved_and_other_exclusions(change)
     {
         if role.split().is_none() {
-            role.set_split(&TopicSet::only(moved));
+            role.moved_topics = moved;
             role.has_unsent |= is_of_failover(change);
         }
         let is_of_file = of_file.iter().any(|flow| flow.id() == id && flow.topics_exclude == others);
@@ -118,8 +176,8 @@ fn conversion(id: &str, stored: &SettingsOfFlows, of_file: &[Flow]) -> Option<Ve
     // The time of the changes keeps the role behind every later one, and is the same for each daemon.
     let at_ms =
         changed.iter().filter_map(|(_, name, _)| Some(settings.get(name)?.at_ms)).max().unwrap_or_default();
-    let role = before.clone().unwrap_or_default().changed(at_ms, |stored| *stored = role);
     if role != before.unwrap_or_default() {
+        role.generation = role.generation.saturating_add(1).max(at_ms);
         let setting = Setting { value: json!(role).to_string(), at_ms, ..Setting::default() };
         changed.push((pair, document.first_part(), Some(setting)));
     }
@@ -147,7 +205,7 @@ fn way_back(source: &str, target: &str, settings: &Settings) -> DerivedFlow {
     });
     let values = defining
         .filter_map(|(name, setting)| Some((name.clone(), serde_json::from_str(&setting.value).ok()?)));
-    DerivedFlow::new(source.to_owned(), target.to_owned(), values.collect())
+    DerivedFlow { source: source.to_owned(), target: target.to_owned(), settings: values.collect() }
 }
 
 /// The moved topics that a change of `topics_exclude` names, if it has a pattern for such topics, and the user's patterns.

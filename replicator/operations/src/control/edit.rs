@@ -16,8 +16,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, problem};
 use tokio::task::spawn_blocking;
 use tracing::info;
 
-use super::desired::{DesiredFlow, Settings, apply_role, derived_flow};
-use super::moved_names::check_names_stay;
+use super::desired::{DesiredFlow, Settings, blocked_topics, obey};
 use super::pause_end::{PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
@@ -125,32 +124,32 @@ impl Control {
         let mut kept = kept.lock().await;
         self.read_target(&target, &mut kept).await.map_err(failed)?;
         let (configuration, settings, before) = self.as_it_is(&target, id);
-        let mut role = self.role(id);
+        let mut placed = self.wanted(id);
         let before = before.map(|desired| desired.flow);
         if let (Some(wanted), Some(flow)) = (&how.tag, &before)
             && *wanted != tag_of(flow)
         {
             return Err(ControlError::Outdated(tag_of(flow)));
         }
-        let ends_hold = how.is_external && role.is_held && edit.resumes();
+        let ends_hold = how.is_external && placed.is_held && edit.resumes();
         if ends_hold && !how.ends_hold {
             return Err(ControlError::Conflict(format!(
                 "flow {id} is held by a move, and resuming it could write old records behind newer ones at {target}. `strait status` \
                  names the next step; to resume the flow anyway, run `strait flow resume {id} --force`"
             )));
         }
-        role.is_held &= !ends_hold;
+        placed.is_held &= !ends_hold;
         // A pause of the user must not take over those with which a move waits for a transaction.
         let mut edited = before.clone();
         if let Some(Flow { paused_topics, .. }) = &mut edited {
-            paused_topics.truncate(paused_topics.len().saturating_sub(role.blocked_topics().len()));
+            paused_topics.truncate(paused_topics.len().saturating_sub(blocked_topics(&placed).len()));
         }
         let (records, mut after) = self.prepare((&target, id), edit.clone(), edited, how).await?;
-        after.iter_mut().for_each(|after| apply_role(after, &role));
+        after.iter_mut().for_each(|after| obey(after, &placed));
         match (before.as_ref().filter(|_| how.is_external), &after) {
             (Some(before), Some(after)) => {
-                check_names_stay(before, after, &role)?;
-                self.check_way_back_stays_narrow(before, after)?;
+                self.check_moved_topics_stay(before, after)?;
+
                 self.check_gateway_can_follow(before, after)?;
             }
             (Some(deleted), None) => self.check_not_moving(deleted)?,
@@ -172,9 +171,12 @@ impl Control {
         // The patterns may select an added topic already, as after the target has lost its removal.
         let is_about_topics = matches!(edit, Edit::SelectTopic { .. })
             || change.settings.iter().any(|setting| ["topics", "topics_exclude"].contains(&setting.key));
-        if role.is_held && is_about_topics {
+        if placed.is_held && is_about_topics {
             change.warnings.push(format!("flow {id} is held by a move, so it copies no further topics yet. Leave the clients of topics that have not moved to {target} where they are"));
         }
+        change.warnings.extend(
+            before.as_ref().filter(|_| after.is_none()).and_then(|deleted| self.warning_of_deletion(deleted)),
+        );
         if how.dry_run || change.kind == ChangeKind::Unchanged && records.is_empty() {
             return Ok(change);
         }
@@ -186,7 +188,7 @@ impl Control {
         }
         drop(kept);
         if let Some(flow) = after.filter(|_| ends_hold) {
-            self.change_role(&target, &flow, |role| (role.is_held, role.has_unsent) = (false, false)).await?;
+            self.change_placement(&target, &flow, |placement| placement.resume(&flow.source)).await?;
         }
         change.report(&how.audit);
         // An error means that nobody follows changes.
@@ -209,18 +211,19 @@ impl Control {
             let in_force = changes.get_mut(target).and_then(|flows| flows.remove(id));
             (in_force.unwrap_or_default(), known.file_wins && how.is_external)
         };
-        let (role, id, author) = (self.role(id), id.to_owned(), how.author.clone());
+        let (placed, id, author) = (self.wanted(id), id.to_owned(), how.author.clone());
+        let derived = self.known().derived.get(&id).cloned();
         let prepared = spawn_blocking(move || {
             let mut records = records(&id, &edit, &settings, before.as_ref(), &author)?;
             let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
-            records.leave_moved_topics_to(&role);
+            records.leave_moved_topics_to(&placed);
             records.tidy(of_file, &settings);
             if is_locked && records.overrides_file(of_file.is_some(), &edit) {
                 return Err(ControlError::Conflict(
                     "this daemon runs with --file-wins, so flows can be changed only in its configuration file: edit the file and run `strait config reload`".to_owned(),
                 ));
             }
-            let after = after(&configuration, (&id, &role), in_force, &records)?;
+            let after = after(&configuration, (&id, derived), in_force, &records)?;
             Ok((records, after))
         });
         prepared.await.map_err(|error| ControlError::Configuration(error.to_string()))?
@@ -284,20 +287,19 @@ impl Control {
         (known.configuration.clone(), settings.unwrap_or_default(), flow)
     }
 
-    /// After a move of single topics, the clients of all others work at the target of the way back. If that cluster lost its data, the
-    /// flow would write its old records behind new ones.
-    fn check_way_back_stays_narrow(&self, before: &Flow, after: &Flow) -> Result<(), ControlError> {
-        let is_split = self.role(&before.reversed().id()).split().is_some();
-        let Some(derived) = self.role(&before.id()).derived.filter(|_| is_split) else { return Ok(()) };
-        let moved = derived_flow(&derived).topics;
-        let is_added = |pattern: &&String| !before.topics.contains(pattern) && !moved.contains(pattern);
-        let Some(added) = after.topics.iter().find(is_added) else { return Ok(()) };
-        let allowed = format!(
-            "no new pattern, because this flow copies only the topics whose clients have moved to {0}. To move more, run \
-             `strait move --to {0} --topics PATTERN`",
-            before.source
-        );
-        Err(wrong("topics", added, &allowed))
+    /// Says so if the clients of a pair lose their copy with this flow.
+    fn warning_of_deletion(&self, flow: &Flow) -> Option<String> {
+        let (id, opposite, Flow { source, target, .. }) = (flow.id(), flow.reversed().id(), flow);
+        let wanted = self.wanted(&id);
+        if wanted.is_derived {
+            return (!wanted.is_held).then(|| format!("the records that clients write at {source} get no copy any more; `strait move {opposite} --to {source}` creates {id} again"));
+        }
+        (self.is_derived(&opposite) && !wanted.at_target.is_empty()).then(|| {
+            format!(
+                "the reverse flow {opposite} ends with flow {id}, so the records that clients write at {target} get no copy any more. \
+                 To copy or move them back, first create {id} again with the same settings"
+            )
+        })
     }
 
     fn check_gateway_can_follow(&self, before: &Flow, after: &Flow) -> Result<(), ControlError> {

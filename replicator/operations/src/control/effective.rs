@@ -29,13 +29,18 @@ impl Known {
         configuration: &Configuration,
         changes: Changes,
     ) -> BTreeMap<String, DesiredFlow> {
-        desired(configuration, &self.in_force(configuration, changes), &self.roles())
+        desired(configuration, &self.in_force(configuration, changes), &self.placements)
     }
 
     /// The changes of all targets as far as they are known, without documents.
     pub(super) fn overrides(&self) -> Changes {
         let mut all = self.last_changes.clone();
         all.extend(self.changes.iter().map(|(alias, flows)| (alias.clone(), without_documents(flows))));
+        for (flow, spare) in self.spare_changes() {
+            let known = all.entry(flow.target.clone()).or_default().entry(flow.id()).or_default();
+            // The cache may have something newer.
+            *known = spare.into_iter().chain(std::mem::take(known)).collect();
+        }
         for (alias, flows) in &self.unstored_pauses {
             for (id, pause) in flows {
                 all.entry(alias.clone()).or_default().entry(id.clone()).or_default().extend(pause.clone());

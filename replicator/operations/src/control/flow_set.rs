@@ -55,7 +55,7 @@ impl FlowSet {
         Self { common, flows: BTreeMap::new(), targets: BTreeMap::new(), epoch: 0 }
     }
 
-    /// Makes the flows what they are to be. `is_known` tells whether a flow's changes and its role were read.
+    /// Makes the flows what they are to be. `is_known` tells whether a flow's changes and its placement were read.
     pub(super) fn become_like(
         &mut self,
         configuration: &Configuration,

@@ -15,8 +15,6 @@ mod earlier;
 mod edit;
 // Which stored changes are in force.
 mod effective;
-// What a way back takes from its flow.
-pub(crate) mod inherited;
 // Differences of two configurations outside their flows.
 mod file_changes;
 // Flows with their shards, by target.
@@ -41,20 +39,26 @@ mod plan;
 mod reload;
 // Remote topics that are deleted, to copy them again or for good.
 mod remote_topics;
-// What moves have made of flows.
-mod roles;
+// Where the clients of each pair work.
+mod placements;
 // Running all shards of a target.
 mod run_all;
+// The copy of a flow's changes that its source keeps.
+mod spare_changes;
 // Changes in the state topic.
 mod state;
+// The flow that copies back.
+pub(crate) mod way_back;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways::Records;
+use strait_failover::placement::earlier::Stored;
+use strait_failover::placement::{Placement, Wanted};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::configuration::{Configuration, Problem};
 use strait_replicator_flow::flow::{FlowRegistry, Monitored, OwnerLiveness};
 use strait_replicator_flow::last_failure::LastFailure;
@@ -73,11 +77,11 @@ pub use file_changes::{ChangedKey, Effect, values_outside_flows};
 use flow_set::FlowSet;
 pub use flow_set::{Common, Parts};
 pub use pause_end::PauseEnd;
+pub(crate) use placements::{OPERATION, SWITCH_POINT, WAITING};
 pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::DeletedTopic;
 pub(crate) use remote_topics::advice_if_move_is_stuck;
-pub(crate) use roles::{ACTIVE, OPERATION, WAITING};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 use strait_failover::operation::Operation;
@@ -154,7 +158,7 @@ struct Known {
     /// By alias.
     ledgers: BTreeMap<String, ledger::Entries>,
     operations: parsed::Parsed<Operation>,
-    stored_records: parsed::Parsed<ActiveRecord>,
+    stored_placements: parsed::Parsed<Stored>,
     remembered: documents::Remembered,
     /// From the cache, for targets that have not been read since the start.
     last_changes: BTreeMap<String, SettingsOfFlows>,
@@ -162,10 +166,14 @@ struct Known {
     unstored_pauses: BTreeMap<String, SettingsOfFlows>,
     /// Clusters that have failed to answer at some time.
     failed_reads: BTreeSet<String>,
-    /// The roles of the flows that exist.
-    applied_roles: desired::Roles,
-    /// By pair: the newest record of the active side that was ever read.
-    active_records: BTreeMap<String, ActiveRecord>,
+    /// By pair: the newest placement that was ever read.
+    newest: BTreeMap<String, Placement>,
+    /// The same together with those that are converted from an earlier release.
+    placements: desired::Placements,
+    /// What they mean for both directions of each flow.
+    applied: BTreeMap<String, Wanted>,
+    /// The derived flows without the changes of users.
+    derived: BTreeMap<String, Flow>,
     /// The file takes precedence over changes by REST.
     file_wins: bool,
     flows: FlowSet,
@@ -175,9 +183,10 @@ struct Known {
 impl Known {
     fn set_changes(&mut self, alias: &str, settings: SettingsOfFlows) {
         self.operations.take_in(alias, &settings);
-        self.stored_records.take_in(alias, &settings);
+        self.stored_placements.take_in(alias, &settings);
         self.forget_changed_documents(alias, &settings);
         self.changes.insert(alias.to_owned(), settings);
+        self.update_placements();
     }
 }
 
@@ -190,12 +199,14 @@ impl Control {
             gateways: BTreeMap::new(),
             ledgers: BTreeMap::new(),
             operations: parsed::Parsed::new(OPERATION),
-            stored_records: parsed::Parsed::new(ACTIVE),
+            stored_placements: parsed::Parsed::new(placements::STORED),
             remembered: documents::Remembered::new(),
             unstored_pauses: BTreeMap::new(),
             failed_reads: BTreeSet::new(),
-            applied_roles: BTreeMap::new(),
-            active_records: BTreeMap::new(),
+            newest: BTreeMap::new(),
+            placements: BTreeMap::new(),
+            applied: BTreeMap::new(),
+            derived: BTreeMap::new(),
             file_wins: common.file_wins,
             flows: FlowSet::new(common),
             said: BTreeMap::new(),
@@ -277,7 +288,11 @@ impl Control {
                 );
             }
         }
-        known.applied_roles = flows.iter().map(|(id, desired)| (id.clone(), desired.role.clone())).collect();
+        let unborn = flows.values().map(|desired| (desired.flow.reversed().id(), desired.opposite.clone()));
+        known.applied =
+            unborn.chain(flows.iter().map(|(id, desired)| (id.clone(), desired.wanted.clone()))).collect();
+        known.derived =
+            flows.iter().filter_map(|(id, desired)| Some((id.clone(), desired.derived.clone()?))).collect();
         let Known { configuration, changes, failed_reads, flows: set, .. } = known;
         // If the target was rebuilt, only the source knows that a move holds the flow.
         set.become_like(configuration, &flows, |flow| {

@@ -1,10 +1,12 @@
-//! The names and offsets under which a flow's moved clients work. They must stay as they are until those clients return. Pure.
+//! The topics, names and offsets with which a flow's moved clients work. They must stay as they are until those clients return. Pure.
 
-use strait_failover::role::Role;
+use strait_failover::placement::Wanted;
 use strait_failover::topic_set::TopicSet;
+use strait_failover::way_back::{CopiedTopics, is_moved_pattern};
 use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::ControlError;
+use super::way_back::derive;
 
 const NAMES: [&str; 7] = [
     "rename",
@@ -17,11 +19,11 @@ const NAMES: [&str; 7] = [
 ];
 
 /// Fails if a change would give the topics of moved clients other names or offsets. What they write would not find its way back.
-pub(super) fn check_names_stay(before: &Flow, after: &Flow, role: &Role) -> Result<(), ControlError> {
-    let Some(key) = changed_key(before, after, role) else { return Ok(()) };
-    let (away, home) = match role.derived {
-        Some(_) => (&before.source, &before.target),
-        None => (&before.target, &before.source),
+pub(super) fn check_names_stay(before: &Flow, after: &Flow, wanted: &Wanted) -> Result<(), ControlError> {
+    let Some(key) = changed_key(before, after, wanted) else { return Ok(()) };
+    let (away, home) = match wanted.is_derived {
+        true => (&before.source, &before.target),
+        false => (&before.target, &before.source),
     };
     Err(ControlError::Conflict(format!(
         "`{key}` of flow {} cannot change while clients work at {away}, because their records would not return to the right place; \
@@ -30,15 +32,43 @@ pub(super) fn check_names_stay(before: &Flow, after: &Flow, role: &Role) -> Resu
     )))
 }
 
-fn changed_key(before: &Flow, after: &Flow, role: &Role) -> Option<&'static str> {
+/// Fails if a change takes a moved topic out of the flow, and so out of its way back. `opened` has the remote names of such topics.
+pub(super) fn check_topics_stay<'a>(
+    before: &Flow,
+    after: &Flow,
+    wanted: &Wanted,
+    opened: impl Iterator<Item = &'a String>,
+) -> Result<(), ControlError> {
+    if (&before.topics, &before.topics_exclude) == (&after.topics, &after.topics_exclude) {
+        return Ok(());
+    }
+    let returning = |flow: &Flow| {
+        let mut whole = flow.clone();
+        whole.topics_exclude.retain(|pattern| !is_moved_pattern(pattern));
+        let back = derive(&whole, &CopiedTopics::new()).ok()?;
+        Some((back.selection(back.policy().ok()?).ok()?, back))
+    };
+    // Settings that are invalid are refused elsewhere.
+    let Some(((now, back), (then, _))) = returning(before).zip(returning(after)) else { return Ok(()) };
+    let dropped = opened.filter(|remote| now.moves(remote) && !then.moves(remote));
+    let mut dropped = dropped.map(|remote| now.policy.remote_topic(back.name_of_source(), remote));
+    let Some(topic) = dropped.find(|topic| wanted.at_target.contains(topic)) else { return Ok(()) };
+    let (id, Flow { source, target, .. }) = (before.id(), before);
+    Err(ControlError::Conflict(format!(
+        "{topic} cannot leave flow {id} while its clients work at {target}, because their records would not return; first run \
+         `strait move {id} --to {source}`"
+    )))
+}
+
+fn changed_key(before: &Flow, after: &Flow, wanted: &Wanted) -> Option<&'static str> {
     let name = before.changed_keys(after).into_iter().map(|key| key.name()).find(|key| NAMES.contains(key));
-    if role.derived.is_some() {
+    if wanted.is_derived {
         // Giving up equal offsets is the way out if the way back has stopped because of them.
         let gains_offsets = before.offsets != Offsets::Same && after.offsets == Offsets::Same
             || !before.may_keep_offsets() && after.may_keep_offsets();
-        return name.or(gains_offsets.then_some("offsets")).filter(|_| !role.is_held);
+        return name.or(gains_offsets.then_some("offsets")).filter(|_| !wanted.is_held);
     }
-    let away = if role.is_held { TopicSet::ALL } else { role.split()? };
+    let away = if wanted.is_held { TopicSet::ALL } else { wanted.left_out.clone() };
     if away.is_open_ended() {
         let keeps_offsets =
             before.offsets == after.offsets && before.offsets_of_topics().eq(after.offsets_of_topics());
@@ -55,24 +85,19 @@ fn changed_key(before: &Flow, after: &Flow, role: &Role) -> Option<&'static str>
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Map, Value, json};
-    use strait_failover::role::DerivedFlow;
+    use serde_json::{Value, json};
 
     use super::*;
 
-    fn role(change: impl FnOnce(&mut Role)) -> Role {
-        Role::default().changed(1, change)
-    }
-
     #[test]
     fn only_the_topics_of_moved_clients_keep_their_names_and_offsets() {
-        let all_away = role(|role| role.is_held = true);
-        let orders_away = role(|role| role.set_split(&TopicSet::only(["orders".to_owned()].into())));
-        let way_back =
-            role(|role| role.derived = Some(DerivedFlow::new("east".into(), "west".into(), Map::new())));
+        let all_away = Wanted { is_held: true, ..Wanted::default() };
+        let orders_away =
+            Wanted { left_out: TopicSet::only(["orders".to_owned()].into()), ..Wanted::default() };
+        let way_back = Wanted { is_derived: true, ..Wanted::default() };
         let same = |topic: &str| json!({ "topic_settings": [{ "topics": [topic], "offsets": "same" }] });
-        for (role, change, expected) in [
-            (&Role::default(), json!({ "rename": "identity", "offsets": "same" }), None),
+        for (wanted, change, expected) in [
+            (&Wanted::default(), json!({ "rename": "identity", "offsets": "same" }), None),
             (&all_away, json!({ "rename": "identity" }), Some("rename")),
             (&all_away, json!({ "separator": "_" }), Some("separator")),
             (&all_away, json!({ "offsets": "same" }), Some("offsets")),
@@ -94,9 +119,30 @@ mod tests {
                 panic!("a table")
             };
             let after = before.with_settings(settings).expect("valid settings");
-            assert_eq!(changed_key(&before, &after, role), expected, "{change}");
+            assert_eq!(changed_key(&before, &after, wanted), expected, "{change}");
         }
         let equal = Flow { offsets: Offsets::Same, ..Flow::new("west", "east") };
         assert_eq!(changed_key(&equal, &Flow::new("west", "east"), &way_back), None);
+    }
+
+    #[test]
+    fn a_topic_leaves_its_flow_only_while_its_clients_are_at_home() {
+        let before = Flow::new("east", "west");
+        let opened = ["east.orders".to_owned(), "east.prices".to_owned()];
+        let orders_away =
+            Wanted { at_target: TopicSet::only(["orders".to_owned()].into()), ..Wanted::default() };
+        for (topic, is_copied, is_allowed) in [
+            ("orders", false, false),
+            ("prices", false, true),
+            ("events", false, true),
+            ("orders", true, true),
+        ] {
+            let after = before.with_topic(topic, is_copied).expect("a valid name");
+            assert_eq!(
+                check_topics_stay(&before, &after, &orders_away, opened.iter()).is_ok(),
+                is_allowed,
+                "{topic}"
+            );
+        }
     }
 }

@@ -15,7 +15,6 @@ use super::desired::SettingsOfFlows;
 use super::drift::{Override, OverrideKind};
 use super::effective::without_documents;
 use super::file_changes::{ChangedKey, Effect, changed_keys};
-use super::moved_names::check_names_stay;
 use super::plan::{Applied, ChangeKind};
 use super::state::KeptSettings;
 use super::{Change, Control, ControlError, told};
@@ -60,7 +59,7 @@ impl Control {
         let (mut reloaded, flows) = self.compare(&configuration, &inspected, dry_run)?;
         for change in &flows {
             match change {
-                (Some(before), Some(after)) => check_names_stay(before, after, &self.role(&before.id()))?,
+                (Some(before), Some(after)) => self.check_moved_topics_stay(before, after)?,
                 (Some(deleted), None) => self.check_not_moving(deleted)?,
                 (None, _) => {}
             }

@@ -223,12 +223,12 @@ impl Control {
         }
         // A way back that rests has returned everything that was written at the target.
         let (reverse, mut flows) = (flow.reversed().id(), self.applied_flows().flows.clone());
-        let way_back = self.role(&reverse);
-        let serves_other_topics = self.role(&flow.id()).split().is_some_and(|moved| !moved.contains(topic));
+        let way_back = self.wanted(&reverse);
+        let serves_other_topics = self.wanted(&flow.id()).split().is_some_and(|moved| !moved.contains(topic));
         let is_at_rest = (way_back.is_held || serves_other_topics) && way_back.is_settled_way_back();
         flows.retain(|other| !is_at_rest || other.id() != reverse);
         if self.flow(&reverse).is_some() && !is_at_rest && partition.remote_topic == topic {
-            if way_back.derived.is_some() && !way_back.is_settled_way_back() {
+            if way_back.is_derived && !way_back.is_settled_way_back() {
                 let target = &flow.target;
                 return conflict(&format!(
                     "a failover may have left records that exist only at {target}. Save them with `strait move {reverse} --to {target}`, \
@@ -259,8 +259,8 @@ impl Control {
             .filter(|other| other.id != flow.id() && other.target == flow.target);
         for other in others {
             if other.partitions.iter().any(|one| one.remote_topic == remote) {
-                let (id, source, role) = (&other.id, &flow.source, self.role(&other.id));
-                let advice = match role.is_held && role.is_settled_way_back() {
+                let (id, source, wanted) = (&other.id, &flow.source, self.wanted(&other.id));
+                let advice = match wanted.is_held && wanted.is_settled_way_back() {
                     true => format!(
                         ". That is a reverse flow which copies nothing at present. If {source} has its records, as it does after clients have moved back there, run \
                          `strait flow delete {id}` first; the next move creates it again"

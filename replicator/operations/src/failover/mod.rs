@@ -11,9 +11,9 @@ mod context;
 pub mod drills;
 // Programs of the user that move clients.
 mod hooks;
-// Operations, step by step.
+// Moves, and the reconciler that carries them out.
 pub mod operations;
-// The record of the active side.
+// What both clusters store about their pair.
 mod pair;
 // The producer ids of flows.
 mod producers;

@@ -340,7 +340,7 @@ fn for_clients(flow: &Flow, selected: &Selected, target: &mut At<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::failover::way_back::derive;
+    use crate::control::way_back::derive;
 
     fn selected(topic: &str) -> Selected {
         Selected { topics: vec![Name::literal(topic)], groups: vec![Name::literal("billing")] }

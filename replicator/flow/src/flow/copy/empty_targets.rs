@@ -58,7 +58,7 @@ impl CopyTask {
         if !std::mem::replace(&mut copied.has_seen_target, true)
             && log_end > 0
             && !is_refilling
-            && self.context.live.borrow().has_role
+            && self.context.live.borrow().has_moved
         {
             self.suspect_target(index, Suspicion::Restored(log_end));
         }

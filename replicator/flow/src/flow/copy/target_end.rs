@@ -151,7 +151,7 @@ impl CopyTask {
             let state = error.state();
             self.with_partition(index, |copied| copied.replicator.on_end_not_found(question, state, now_ms));
         })?;
-        let is_standby = self.context.live.borrow().has_role;
+        let is_standby = self.context.live.borrow().has_moved;
         let effect = self.with_partition(index, |copied| {
             copied.replicator.set_standby(is_standby);
             copied.replicator.on_end_found(question, &end, now_ms)

@@ -95,8 +95,8 @@ pub(super) struct Ownership {
     pub(super) generation: i64,
     /// The previous owner left no request that may still reach the target.
     pub(super) follows_clean_stop: bool,
-    /// The generation of the flow's role that the target had stored before the claim; 0 if it had none.
-    pub(super) role_generation: i64,
+    /// When the flows of the pair last had to begin or stop, by the placement that the target had before the claim; 0 if it had none.
+    pub(super) copies_generation: i64,
     renewals: Renewals,
     /// Renews only this shard's lease, for as long as the shard that renews all of them is held up.
     alone: Option<Renewed>,
@@ -194,7 +194,8 @@ impl Ownership {
                 claim,
                 generation,
                 follows_clean_stop,
-                role_generation: notes::role(&view.state, &shard.flow).map_or(0, |role| role.generation),
+                copies_generation: notes::placement_of(&view.state, &shard.flow)
+                    .map_or(0, |placement| placement.copies_generation()),
                 renewals: renewals.clone(),
                 alone: None,
                 renews: false,

@@ -29,7 +29,7 @@ use super::{PlanError, Planner};
 use crate::configuration::Timestamps;
 use crate::flow::copy_end::{CopyEnd, CopySearch, RemoteLog, Resumed};
 use crate::flow::mm2::take_over::TakeOverError;
-use crate::flow::notes::is_running_way_back;
+use crate::flow::notes::running_way_back;
 use crate::flow::provenance::WritersBeside;
 use crate::flow::settings::RequestKind;
 use crate::partition_reader::{PartitionError, PartitionReader};
@@ -512,7 +512,7 @@ impl Planner {
         let clusters = upstream.chain([self.context.source_cluster_id.as_str()]).collect();
         let mut predecessors =
             Predecessors::find(target_state, &self.context.flow.id(), &remote_topic, &clusters);
-        if predecessors.flows.iter().any(|flow| is_running_way_back(target_state, flow)) {
+        if predecessors.flows.iter().any(|flow| running_way_back(target_state, flow).is_some()) {
             // The next move needs that flow, so this one is refused as a second path instead of taking over.
             predecessors = Predecessors::default();
         }

@@ -126,7 +126,7 @@ impl SchemaTask {
     ) -> Result<Pass, RegistryError> {
         let (flow, missed) = (&live.flow, self.known.missed.take());
         let mut pair = RegistryPair::new(flow, registries, &self.registries)?;
-        if kept.leftovers.is_none() && live.has_role {
+        if kept.leftovers.is_none() && live.has_moved {
             kept.leftovers = Some(self.read_leftovers(flow).await?);
         }
         if let Some(leftovers) = &mut kept.leftovers {

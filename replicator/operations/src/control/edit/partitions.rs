@@ -136,7 +136,7 @@ impl Control {
     /// A flow leaves out the records that came from its target. If it repeats the others, they replace newer values in a compacted topic.
     async fn check_repeatable(&self, source: &Cluster, flow: &Flow, topic: &str) -> Result<(), ControlError> {
         let (id, opposite) = (flow.id(), flow.reversed().id());
-        if self.flow(&opposite).is_none() || [&id, &opposite].iter().all(|id| self.role(id).generation == 0) {
+        if self.flow(&opposite).is_none() || self.wanted(&id).generation == 0 {
             return Ok(());
         }
         let failed = |reason: String| ControlError::Source { alias: flow.source.clone(), reason };

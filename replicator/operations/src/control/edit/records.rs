@@ -1,7 +1,7 @@
 //! The records that an edit stores in the state topic, and the flow that results from them.
 
 use serde_json::{Map, Value};
-use strait_failover::role::Role;
+use strait_failover::placement::Wanted;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
@@ -9,7 +9,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use super::{Author, Edit, wrong};
 use crate::control::ControlError;
 use crate::control::desired::{
-    EXISTENCE, Existence, RESTART, Settings, derived_flow, desired_flow, is_override, merged_flow,
+    EXISTENCE, Existence, RESTART, Settings, desired_flow, is_override, merged_flow,
 };
 use crate::control::documents::outlives_flow;
 use crate::control::drift::with_override;
@@ -34,9 +34,9 @@ impl Records {
         settings
     }
 
-    /// A new `topics_exclude` may repeat the patterns that the role adds to it. Stored as a change, they would outlast the move.
-    pub(super) fn leave_moved_topics_to(&mut self, role: &Role) {
-        let Some(moved) = role.split().map(|moved| moved.exclusions()) else { return };
+    /// A new `topics_exclude` may repeat the patterns that a move adds to it. Stored as a change, they would outlast the move.
+    pub(super) fn leave_moved_topics_to(&mut self, wanted: &Wanted) {
+        let moved = wanted.left_out.exclusions();
         for (_, setting) in self.written.iter_mut().filter(|(name, _)| name == "topics_exclude") {
             if let Ok(mut patterns) = serde_json::from_str::<Vec<String>>(&setting.value) {
                 patterns.retain(|pattern| !moved.contains(pattern));
@@ -216,7 +216,7 @@ fn is_part_of_any(name: &str, topics: &[String]) -> bool {
 /// The flow as it is with new records, if the whole configuration allows it.
 pub(super) fn after(
     configuration: &Configuration,
-    (id, role): (&str, &Role),
+    (id, derived): (&str, Option<Flow>),
     settings: Settings,
     records: &Records,
 ) -> Result<Option<Flow>, ControlError> {
@@ -226,7 +226,7 @@ pub(super) fn after(
     let baseline = match (of_file, existence) {
         (Some(flow), _) => flow.clone(),
         (None, Some(Existence::Created { source, target })) => Flow::new(source, target),
-        (None, _) if let Some(derived) = &role.derived => derived_flow(derived),
+        (None, _) if let Some(derived) = derived => derived,
         (None, _) => return Ok(None),
     };
     let is_new = |problem: &Problem| records.written.iter().any(|(name, _)| *name == problem.key);

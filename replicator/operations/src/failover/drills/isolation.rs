@@ -136,11 +136,8 @@ impl Drills {
     }
 
     pub(super) fn after_isolation(&self, flow: &str) -> AfterIsolation {
-        // Clients may have returned by an operation of the opposite flow.
-        let is_current = |latest: &_| {
-            self.context.applied_flow(flow).is_none_or(|flow| !self.operations.is_overtaken(&flow, latest))
-        };
-        AfterIsolation::of(self.operations.latest(flow).filter(is_current).as_ref())
+        let is_moving = self.context.applied_flow(flow).is_some_and(|flow| self.operations.runs(&flow));
+        AfterIsolation::of(&self.context.control.wanted(flow), is_moving)
     }
 
     async fn end_isolation(&self, drill: &Drill) -> Result<AfterIsolation, ControlError> {

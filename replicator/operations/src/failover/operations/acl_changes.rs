@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{self, AclChanges, ClusterAcls, FirstAcls, Reconciliation};
+use strait_failover::placement::Placement;
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
@@ -63,8 +63,8 @@ fn at_last_arrival(context: &FailoverContext, flow: &Flow) -> Result<Option<BTre
     }
     let applied = context.control.applied_flows();
     let arrivals = applied.flows.iter().filter(|other| other.target == flow.source).filter_map(|other| {
-        let record = context.active_record(other).ok()??;
-        record.has_all_at(&flow.source).then_some((record.since_ms, other))
+        let record = context.control.placement(other).ok()??;
+        record.has_all_at(&flow.source).then_some((record.since_ms(), other))
     });
     let last = arrivals.max_by_key(|(since_ms, _)| *since_ms);
     last.map_or(Ok(None), |(_, other)| at_arrival(&context.control, &flow.source, other))
@@ -153,7 +153,11 @@ pub(super) async fn note_departure(
 async fn has_lost_arrival(steps: &Steps, Leg { flow, source, .. }: &Leg) -> Result<bool, NotDone> {
     let control = &steps.context.control;
     Ok(control.is_derived(&flow.id())
-        && steps.context.active_record(flow).is_ok_and(|record| record.is_some_and(|record| record.term > 0))
+        && steps
+            .context
+            .control
+            .placement(flow)
+            .is_ok_and(|record| record.is_some_and(|record| record.term() > 0))
         && at_arrival(control, &flow.source, flow)?.is_none()
         && read_acls(source, &flow.source).await?.is_some())
 }
@@ -228,8 +232,8 @@ pub(super) async fn keep_stored(operations: &FailoverOperations) {
 
 async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Result<(), NotDone> {
     let (context, control, id) = (&operations.context, &operations.context.control, flow.id());
-    let record = context.active_record(flow);
-    let has_clients = |record: &ActiveRecord| record.writes_at() == Some(&flow.source) || record.is_split();
+    let record = context.control.placement(flow);
+    let has_clients = |record: &Placement| record.writes_at(None) == Some(&flow.source) || record.is_split();
     let is_active =
         !operations.runs(flow) && record.as_ref().is_ok_and(|record| record.as_ref().is_none_or(has_clients));
     // The daemon that runs the flow does it, with the flow's connections.
@@ -244,7 +248,7 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
     for alias in [&flow.source, &flow.target] {
         control.read_documents_at(alias, &id).await.map_err(NotDone::not_yet)?;
     }
-    if context.active_record(flow) != record {
+    if context.control.placement(flow) != record {
         return Ok(());
     }
     control.write_document(&id, FOR_FAILOVER, &found).await.map_err(NotDone::not_yet)

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Side;
+use strait_failover::placement::Placement;
 use strait_failover::third_cluster::{Departure, last_move};
 use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::request::OperationError;
+use crate::control::DesiredFlow;
+use crate::control::SWITCH_POINT;
 use crate::control::{ControlError, Edit, advice_if_move_is_stuck};
-use crate::failover::pair::SWITCH_POINT;
 use crate::failover::way_back::{selection_of, with_moved_topics};
 
 /// Where the clients of a flow are to work.
@@ -75,7 +76,7 @@ impl FailoverOperations {
         }
     }
 
-    /// The moves along the configured flows from a cluster, each with its pair. A pair whose record is unknown must not keep the others
+    /// The moves along the configured flows from a cluster, each with its pair. A pair whose placement is unknown must not keep the others
     /// from answering, because a third cluster may be down for long.
     fn departures(&self, cluster: &str, topic: &str) -> Vec<Departure<(String, ActiveSide)>> {
         let (control, applied) = (&self.context.control, self.context.control.applied_flows());
@@ -95,27 +96,31 @@ impl FailoverOperations {
         departures.collect()
     }
 
-    /// The same by the record of one pair alone.
+    /// The same by the placement of one pair alone.
     fn active_in_pair(&self, flow: &str, topic: Option<&str>) -> Result<ActiveSide, OperationError> {
         let known = self.flow(flow)?;
-        let record = self.context.active_record(&known)?;
-        let name = topic.zip(record.as_ref()).and_then(|(topic, record)| name_in(record, &known, topic));
+        let control = &self.context.control;
+        let placement = control.placement(&known)?;
+        let name = topic
+            .zip(placement.as_ref())
+            .and_then(|(topic, placement)| name_at_home(placement, &known, topic));
         let home = topic
-            .filter(|_| record.is_some())
+            .filter(|_| placement.is_some())
             .and_then(|topic| self.home_of_uncopied(&known, topic))
             .transpose()?;
-        let (writes, groups) = match &record {
+        let (writes, groups) = match &placement {
             // Clients that have never moved work at the source of the configured flow, whose target must confirm that.
-            None if self.context.control.is_derived(&known.id()) => {
-                self.context.active_record(&known.reversed())?;
+            None if control.is_derived(&known.id()) => {
+                control.placement(&known.reversed())?;
                 (Some(known.target.as_str()), known.target.as_str())
             }
             None => (Some(known.source.as_str()), known.source.as_str()),
             Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
-            Some(record) => {
-                let (writes, groups) = record.sides_now(name.as_deref(), self.running_of(&known).as_ref());
-                (writes.map(|side| record.cluster(side)), record.cluster(groups))
-            }
+            Some(placement) => (placement.open_at(name.as_deref()), placement.groups_at(name.as_deref())),
+        };
+        let moved_by = |placement: &Placement| match placement.is_split() {
+            true => Some(placement.flow_from(placement.home())),
+            false => Some(placement.request()?.operation.flow.clone()),
         };
         let side_of = |alias: &str| if alias == known.source { Side::Source } else { Side::Target }.as_str();
         Ok(ActiveSide {
@@ -124,15 +129,18 @@ impl FailoverOperations {
             groups_cluster: groups.to_owned(),
             cluster: writes.map(str::to_owned),
             bootstrap: writes.map(|alias| self.context.bootstrap_of(alias)).unwrap_or_default(),
-            since_ms: record.as_ref().map_or(0, |record| record.since_ms),
-            generation: record.as_ref().map_or(0, |record| record.generation),
-            term: record.as_ref().map_or(0, |record| record.term),
-            split_brain_at_ms: record
+            since_ms: placement.as_ref().map_or(0, Placement::since_ms),
+            generation: placement.as_ref().map_or(0, Placement::generation),
+            term: placement.as_ref().map_or(0, Placement::term),
+            split_brain_at_ms: placement
                 .as_ref()
-                .and_then(|record| self.verifications.audits.left_sides.stray_write_at_ms(record)),
-            moved_topics: record.as_ref().map(ActiveRecord::single_topics).unwrap_or_default(),
-            moved_by: record.as_ref().map(ActiveRecord::flow),
-            unsent_records: self.context.control.role(flow).unsent_records,
+                .and_then(|placement| self.verifications.audits.left_sides.stray_write_at_ms(placement)),
+            moved_topics: placement
+                .as_ref()
+                .map(|placement| placement.single_topics().clone())
+                .unwrap_or_default(),
+            moved_by: placement.as_ref().and_then(moved_by),
+            unsent_records: self.context.control.wanted(flow).unsent_records,
         })
     }
 
@@ -145,7 +153,7 @@ impl FailoverOperations {
             // Of two configured flows, the one counts along which clients have last moved.
             Some(opposite)
                 if !control.is_derived(&opposite.id())
-                    && self.context.active_record(flow).ok()??.flow() == opposite.id() =>
+                    && control.placement(flow).ok()??.home() == opposite.source =>
             {
                 let remote = remote_name(flow, topic)?;
                 let is_inverse = remote_name(&opposite, &remote)? == topic;
@@ -171,8 +179,8 @@ impl FailoverOperations {
             return Ok(());
         };
         control.read_documents_at(&flow.target, id).await?;
-        let role = control.role(id);
-        let has_moved = role.is_held || role.split().is_some_and(|moved| moved.contains(topic));
+        let wanted = control.wanted(id);
+        let has_moved = wanted.is_held || wanted.left_out.contains(topic);
         match self.home_of_uncopied(&flow, topic).filter(|_| has_moved).transpose()? {
             Some(home) => Err(ControlError::Conflict(format!(
                 "flow {id} cannot copy {topic} while its other topics are active at {}. Leave the clients of {topic} at {home}, and add \
@@ -186,10 +194,17 @@ impl FailoverOperations {
     /// Whether clients are being moved between a flow's clusters, or some of them work at its target. Fails if that is not known.
     pub(super) fn is_failed_over(&self, flow: &Flow) -> Result<bool, ControlError> {
         let unknown = |reason| ControlError::Conflict(OperationError::UnknownSide(reason).to_string());
-        let record = self.context.active_record(flow).map_err(unknown)?;
-        // After a promote of the way back, clients are where the configuration has them.
-        let is_home = |record: &ActiveRecord| self.context.control.role(&record.flow()).is_settled_way_back();
-        Ok(self.runs(flow) || record.is_some_and(|record| record.is_away() && !is_home(&record)))
+        let placement = self.context.control.placement(flow).map_err(unknown)?;
+        Ok(self.runs(flow) || placement.is_some_and(|placement| self.left_cluster(&placement).is_some()))
+    }
+
+    /// The cluster from which clients are away. After a promote of the way back, they are where the configuration has them.
+    fn left_cluster<'a>(&self, placement: &'a Placement) -> Option<&'a str> {
+        let is_settled =
+            |cluster: &str| self.context.control.wanted(&placement.flow_from(cluster)).is_settled_way_back();
+        [placement.home(), placement.away()]
+            .into_iter()
+            .find(|cluster| placement.is_left(cluster) && !is_settled(cluster))
     }
 
     /// Fails if a flow's remote topics must not be deleted, because they may hold the only copy of records. With `topic`, only the copy
@@ -197,15 +212,19 @@ impl FailoverOperations {
     pub async fn check_deletable(&self, flow: &Flow, topic: Option<&str>) -> Result<(), ControlError> {
         let id = flow.id();
         self.context.control.read_documents_at(&flow.target, &id).await?;
-        let record = self.context.active_record(flow).ok().flatten();
-        let has_stayed = record.as_ref().zip(topic).is_some_and(|(record, topic)| {
-            record.flow() == id && record.sides_of(topic).0 == Some(Side::Source)
+        let placement = self.context.control.placement(flow).ok().flatten();
+        let has_stayed = placement.as_ref().zip(topic).is_some_and(|(placement, topic)| {
+            placement.home() == flow.source
+                && placement.writes_at(Some(topic)) == Some(&flow.source)
+                && !placement.is_left(&flow.target)
         });
         if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
             return Ok(());
         }
-        let (moved, home) =
-            record.map_or((id.clone(), flow.source.clone()), |record| (record.flow(), record.source));
+        let left = placement.as_ref().and_then(|placement| {
+            self.left_cluster(placement).map(|cluster| (placement.flow_from(cluster), cluster))
+        });
+        let (moved, home) = left.unwrap_or((id.clone(), &flow.source));
         let stopped = self.context.status.flow(&id).zip(topic);
         let otherwise =
             stopped.map(|(status, topic)| advice_if_move_is_stuck(flow, &status, topic)).unwrap_or_default();
@@ -218,8 +237,8 @@ impl FailoverOperations {
     /// The change that removes all overrides of a flow. Fails if a move may depend on them.
     pub fn reset_of(&self, id: &str, target: &str) -> Result<Edit, ControlError> {
         let desired = self.context.control.flow(id);
-        let of_file = self.context.flow_of_file(id);
-        if let Some(flow) = desired.as_ref().map(|desired| &desired.flow).or(of_file.as_ref())
+        // A flow that was deleted has no overrides left, and no move is possible without it.
+        if let Some(DesiredFlow { flow, .. }) = &desired
             && self.is_failed_over(flow)?
         {
             return Err(ControlError::Conflict(format!(
@@ -234,9 +253,9 @@ impl FailoverOperations {
     }
 }
 
-/// The name under which a record has a topic of the flow's source.
-fn name_in(record: &ActiveRecord, flow: &Flow, topic: &str) -> Option<String> {
-    match record.source == flow.source {
+/// The name under which a placement has a topic of the flow's source.
+fn name_at_home(placement: &Placement, flow: &Flow, topic: &str) -> Option<String> {
+    match placement.home() == flow.source {
         true => Some(topic.to_owned()),
         false => remote_name(flow, topic),
     }

@@ -1,7 +1,7 @@
 //! `strait.clients.moved`: a side that is `strait broker` tells the clients of copied topics to bootstrap again.
 
 use strait_client::{ClientError, Cluster, ConnectionError, TopicConfig};
-use strait_failover::operation::{Operation, SendAway, Side};
+use strait_failover::operation::{SendAway, Side};
 
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::steps::Steps;
@@ -78,9 +78,9 @@ fn is_unsupported(error: &ClientError) -> bool {
 
 impl Steps {
     /// It has changed something where clients are sent away.
-    pub(super) async fn send_clients_away(&self, side: Side, operation: &Operation) -> Tried {
-        let when = operation.options.send_clients_away;
-        if !operation.options.deny_writes || when == SendAway::Never {
+    pub(super) async fn send_clients_away(&self, side: Side) -> Tried {
+        let when = self.asked.options.send_clients_away;
+        if !self.asked.options.deny_writes || when == SendAway::Never {
             return unchanged("clients are not redirected to the other cluster, as requested");
         }
         if when == SendAway::AfterGroups && !self.groups_with_members(side).await?.is_empty() {

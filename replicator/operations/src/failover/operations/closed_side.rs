@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Side;
+use strait_failover::permissions;
+use strait_failover::placement::Placement;
 use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
-use strait_failover::{closed_side, permissions};
-use strait_replicator_core::acl_plan::TopicAcl;
+use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{Instant, timeout};
 use tracing::info;
@@ -28,11 +28,11 @@ use crate::periodic::Periodic;
 const INTERVAL: Duration = Duration::from_secs(5);
 const LOOK_LIMIT: Duration = Duration::from_secs(60);
 
-/// The source of one flow, for as long as the flow's settings and the pair's record stay the same, and both clusters answer.
+/// The source of one flow, for as long as the flow's settings and the pair's placement stay the same, and both clusters answer.
 struct ClosedSide<'a> {
     operations: &'a FailoverOperations,
     flow: Flow,
-    record: ActiveRecord,
+    placement: Placement,
     steps: Steps,
     /// The topics and ACLs that the source had at the last look.
     seen: (Vec<String>, BTreeSet<TopicAcl>),
@@ -50,20 +50,21 @@ pub(super) async fn keep_closed(operations: &FailoverOperations) {
         let mut before = std::mem::take(&mut sides);
         for flow in &context.control.applied_flows().flows {
             let are_up = !context.is_away(&flow.source) && !context.is_away(&flow.target);
-            let Some(record) = closing_record(operations, flow).filter(|_| are_up && !operations.runs(flow))
+            let Some(placement) =
+                closing_placement(operations, flow).filter(|_| are_up && !operations.runs(flow))
             else {
                 continue;
             };
             let id = flow.id();
             let mut side = before
                 .remove(&id)
-                .filter(|side| (&side.flow, &side.record) == (flow, &record))
+                .filter(|side| (&side.flow, &side.placement) == (flow, &placement))
                 .unwrap_or_else(|| {
-                    let steps = Steps::watching(context.clone(), &id, &record.at_target());
+                    let steps = Steps::watching(context.clone(), &id, &placement.at(&flow.target));
                     ClosedSide {
                         operations,
                         flow: flow.clone(),
-                        record,
+                        placement,
                         steps,
                         seen: Default::default(),
                         listing_due: Instant::now(),
@@ -79,24 +80,22 @@ pub(super) async fn keep_closed(operations: &FailoverOperations) {
     }
 }
 
-/// The pair's record in the terms of `flow`, if it says that the source is closed for some topics.
-fn closing_record(operations: &FailoverOperations, flow: &Flow) -> Option<ActiveRecord> {
-    let (context, id) = (&operations.context, flow.id());
-    let role = context.control.role(&id);
-    if !role.is_held && role.split().is_none() {
-        return None;
-    }
-    let applied = context.control.applied_flows();
-    let inbound =
+/// The placement of the flow's pair, if it says that the source is closed for some topics.
+fn closing_placement(operations: &FailoverOperations, flow: &Flow) -> Option<Placement> {
+    let (control, wanted) = (&operations.context.control, operations.context.control.wanted(&flow.id()));
+    let placement = control.placement(flow).ok()??;
+    let applied = control.applied_flows();
+    let mut inbound =
         applied.flows.iter().filter(|other| other.pair_id() != flow.pair_id() && other.target == flow.source);
-    let (record, has_derived_flow) =
-        (context.active_record(flow).ok()??, context.control.has_derived_flow(flow));
-    closed_side::closing_record(
-        record,
-        &id,
-        has_derived_flow,
-        inbound.map(|other| context.active_record(other)),
-    )
+    // A later move of another pair may have brought clients to the source.
+    let is_undisputed = inbound.all(|other| {
+        control
+            .placement(other)
+            .is_ok_and(|other| other.is_none_or(|other| other.decided_at_ms() < placement.since_ms()))
+    });
+    let is_stopped = wanted.is_held || !wanted.left_out.is_empty();
+    (is_stopped && is_undisputed && placement.pending().is_none() && placement.keeps_closed(&flow.source))
+        .then_some(placement)
 }
 
 impl ClosedSide<'_> {
@@ -109,7 +108,7 @@ impl ClosedSide<'_> {
         self.listing_due = Instant::now() + scale.extra(INTERVAL);
         let metadata =
             source.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
-        let is_source = closed_side::is_source(&self.record, source.cluster_id().as_ref());
+        let is_source = self.placement.is_known_as(&flow.source, source.cluster_id().as_ref());
         let seen = (metadata.topics.keys().cloned().collect(), acls.of_topics);
         if is_source && seen != self.seen {
             self.close_new_topics(flow, &seen.1).await?;
@@ -130,16 +129,19 @@ impl ClosedSide<'_> {
             return Ok(());
         }
         let mut made = CreatedAcls::open(steps, Side::Source).await?;
-        closed_side::retain_never_closed(&mut missing, made.all());
-        if missing.is_empty() || self.fresh_record(flow).await?.as_ref() != Some(&self.record) {
+        // Whoever has opened a topic that Strait had closed has done so on purpose.
+        let denials = made.all().iter().filter(|acl| acl.permission == Permission::Deny);
+        let closed = BTreeSet::from_iter(denials.map(|acl| &acl.topics.name));
+        missing.retain(|acl| !closed.contains(&acl.topics.name));
+        if missing.is_empty() || self.fresh_placement(flow).await?.as_ref() != Some(&self.placement) {
             return Ok(());
         }
         let note = deny_others(&source, alias, &mut made, &missing).await?;
         // Another daemon may have opened the source meanwhile. If that is not known, the next look closes these topics again.
         let away = self
-            .fresh_record(flow)
+            .fresh_placement(flow)
             .await
-            .map(|record| record.map_or(TopicSet::NONE, |record| record.at_target()));
+            .map(|placement| placement.map_or(TopicSet::NONE, |placement| placement.at(&flow.target)));
         made.delete(|acl| {
             missing.contains(acl) && !away.as_ref().is_ok_and(|away| away.contains(&acl.topics.name))
         })
@@ -155,7 +157,7 @@ impl ClosedSide<'_> {
         Ok(())
     }
 
-    async fn fresh_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, NotDone> {
+    async fn fresh_placement(&self, flow: &Flow) -> Result<Option<Placement>, NotDone> {
         for alias in [&flow.source, &flow.target] {
             self.steps
                 .context
@@ -164,6 +166,6 @@ impl ClosedSide<'_> {
                 .await
                 .map_err(NotDone::not_yet)?;
         }
-        Ok(closing_record(self.operations, flow))
+        Ok(closing_placement(self.operations, flow))
     }
 }

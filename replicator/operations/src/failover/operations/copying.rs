@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use strait_client::{ClientError, IsolationLevel};
-use strait_failover::operation::{Direction, Operation};
+use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
-use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::same_offsets::leader_ends;
 use tokio::time::Instant;
 
@@ -23,7 +22,8 @@ const QUIET_WITH_GATEWAY: Duration = Duration::from_millis(200);
 const NEARLY_LEVEL: Duration = Duration::from_secs(2);
 
 impl Steps {
-    pub(super) async fn await_quiet(&self, direction: Direction, operation: &Operation) -> Tried {
+    pub(super) async fn await_quiet(&self, direction: Direction, began: Instant) -> Tried {
+        let operation = &self.asked;
         let (leg, quiet) = (self.leg(direction).await?, Duration::from_millis(operation.options.quiet_ms));
         let quiet = if operation.has_gateways { quiet.min(QUIET_WITH_GATEWAY) } else { quiet };
         let topics = leg.topics().await?;
@@ -49,8 +49,8 @@ impl Steps {
             .collect();
         if !open.is_empty() {
             // By default Kafka aborts an abandoned transaction after 60 to 70 s, so the first quarter of the timeout counts as progress.
-            let waited_ms = operation.steps.last().map_or(0, |step| unix_ms() - step.started_at_ms);
-            let progress = waited_ms.min((operation.options.step_timeout_ms / 4).cast_signed());
+            let waited_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let progress = waited_ms.min(operation.options.step_timeout_ms / 4).cast_signed();
             return Err(NotDone::not_yet(format!(
                 "a transaction is open at {}: {}",
                 leg.flow.source,

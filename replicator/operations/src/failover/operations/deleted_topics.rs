@@ -98,7 +98,8 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
 /// look deleted: their copies would lose their ACLs, and no move would restore them.
 pub(super) async fn check_staying_topics_exist(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
     let (id, Flow { source, target, .. }) = (&steps.id, &leg.flow);
-    let (selection, moved) = (selection_of(&steps.configured_flow()?)?, steps.asked.all_at_target());
+    let (selection, moved) =
+        (selection_of(&steps.configured_flow()?)?, steps.context.control.wanted(id).at_target);
     let mut staying =
         BTreeSet::from_iter(newest_positions(&*leg.target_state().await?, id).map(|((topic, _), _)| topic));
     let at_target = leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(target, &error))?;

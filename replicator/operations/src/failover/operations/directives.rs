@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// How long a write waits for a cluster that it can do without. The guard repeats it.
 const OPTIONAL_LIMIT: Duration = Duration::from_secs(1);
 
-/// What one runner has seen of the instances.
+/// What one reconciler has seen of the instances.
 #[derive(Default)]
 pub(super) struct Roll(Mutex<Attendance<std::time::Instant>>);
 

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use strait_client::{Acl, Cluster};
-use strait_failover::duty::Duty;
-use strait_failover::operation::{Direction, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::permissions::{self, Applications, ClusterAcls};
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::{CopiedTopics, WayBack};
@@ -223,13 +222,10 @@ impl Steps {
         let Some(interrupted) = self.asked.interrupted_return().filter(|_| is_failover) else {
             return Ok(None);
         };
-        let mut moves = self.context.reported_operations(&self.id);
-        let arrival =
-            moves.find(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
-        let was_opened = arrival.and_then(|arrival| Duty::of(&arrival)?.opens).is_none();
-        (was_opened && self.have_groups_arrived()?)
-            .then(|| self.revoked_by(&self.id, interrupted))
-            .transpose()
+        let was_opened = self
+            .placement()
+            .is_ok_and(|placement| placement.request().is_some_and(|request| !request.finds_unopened));
+        (was_opened && self.have_groups_arrived()).then(|| self.revoked_by(&self.id, interrupted)).transpose()
     }
 
     /// The names of the moving topics at the side that opens, if other topics stay.
@@ -365,7 +361,10 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
 }
 
 fn is_closed(context: &FailoverContext, flow: &Flow) -> bool {
-    context.active_record(flow).is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
+    context
+        .control
+        .placement(flow)
+        .is_ok_and(|record| record.is_some_and(|record| record.writes_at(None).is_none()))
 }
 
 /// Whether this daemon can look at a flow that is not `known`. Flows are forgotten when they stop, because a deleted flow loses its documents.

@@ -297,7 +297,7 @@ impl Steps {
 
     /// Gives the groups the newest offsets that are known, without asking the source.
     pub(super) async fn commit_known_groups(&self, findings: &mut Findings) -> Tried {
-        if self.have_groups_arrived()? {
+        if self.have_groups_arrived() {
             return unchanged("the consumer groups have already moved to the target");
         }
         let known = match self.context.flows.get(&self.id) {

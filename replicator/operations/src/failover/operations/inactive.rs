@@ -12,19 +12,16 @@ impl FailoverOperations {
     /// Gathers the facts about a flow for one question.
     fn ask<T>(&self, flow: &Flow, question: impl FnOnce(&Absence) -> T) -> T {
         let (context, id) = (&self.context, flow.id());
-        let (record, source_id) = (context.active_record(flow).ok(), context.status.cluster_id(&flow.source));
-        let (running, last) = (self.running_of(flow), self.stored(&id));
+        let (placement, source_id) =
+            (context.control.placement(flow).ok(), context.status.cluster_id(&flow.source));
+        let running = self.running_of(flow);
         let mut absence = Absence::new(&flow.source, &flow.target);
-        (absence.record, absence.source_id) =
-            (record.as_ref().and_then(Option::as_ref), source_id.as_deref());
-        absence.has_never_moved = record == Some(None);
-        (absence.running, absence.last) = (running.as_ref(), last.as_ref());
+        (absence.placement, absence.source_id) =
+            (placement.as_ref().and_then(Option::as_ref), source_id.as_deref());
+        (absence.has_never_moved, absence.running) = (placement == Some(None), running.as_ref());
         (absence.is_paused, absence.is_derived) = (flow.paused, context.control.is_derived(&id));
         absence.is_opposite_running =
-            context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
-                && !self.verifications.audits.left_sides.lacks_way_back(context, flow);
-        let blocked_by = context.control.role(&flow.reversed().id()).blocked_by;
-        absence.blocked_by = &blocked_by;
+            context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused);
         question(&absence)
     }
 
@@ -44,7 +41,7 @@ impl FailoverOperations {
         let shown = self.ask(flow, |absence| {
             let failure = absence.lacks_copy().then(|| self.last_failed_reverse(&id));
             let inactive = absence.has_left().then(|| {
-                let since_ms = absence.record.map_or(0, |record| record.since_ms);
+                let since_ms = absence.placement.map_or(0, |placement| placement.since_ms());
                 let next_step = absence.next_step() + failure.as_deref().unwrap_or_default();
                 let mut inactive = Inactive::new(absence.is_failed_over(), since_ms, next_step);
                 inactive.lacks_copy = failure.is_some();

@@ -214,8 +214,8 @@ impl Steps {
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
         let last = self.context.last_finished(&flow.reversed().id());
-        let role = self.context.control.role(&flow.reversed().id());
-        if !self.asked.flow_ran && role.has_unsent && (last.is_none() || opened.operation.is_empty()) {
+        let back = self.context.control.wanted(&flow.reversed().id());
+        if !self.asked.flow_ran && back.has_unsent && (last.is_none() || opened.operation.is_empty()) {
             findings.note(format!("Strait could not check whether the earlier failover advanced the offsets far enough, because only {} stores them", flow.source));
         }
         if !self.asked.flow_ran && last.is_some_and(|last| last.kind == OperationKind::Failover) {

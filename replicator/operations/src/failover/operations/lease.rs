@@ -24,7 +24,7 @@ struct RunnerRecord {
     renewals: u64,
 }
 
-/// For each flow, how long its operation and the record of the runner have stayed the same.
+/// For each flow, how long its operation and the record of its owner have stayed the same.
 #[derive(Default)]
 pub(super) struct Candidates(BTreeMap<String, LeaseWatch<(String, RunnerRecord), Instant>>);
 

@@ -1,5 +1,5 @@
-//! Promote, failover, reverse and failback. An operation is stored in the state topic of its flow's target before each step
-//! begins and after it has ended, so that any daemon can continue it.
+//! Moves. Whoever asks for one stores an operation in the state topic of its flow's target. The pair's reconciler makes it the request of the
+//! placement, and performs the actions that `strait-failover` names. Most files here have one of these actions.
 
 // What became of the records of each partition.
 mod accounts;
@@ -48,8 +48,10 @@ mod group_counts;
 mod group_sync;
 // The groups of an operation.
 mod groups;
-// Work at a cluster that returns.
-mod guard;
+// Work for a pair that has no pending request.
+mod chores;
+// The task of each pair.
+mod pair_task;
 // Whether an address leads to the right cluster.
 mod identity;
 // Offsets that a failover skips.
@@ -74,12 +76,10 @@ mod moves;
 mod offset_map;
 // How an attempt ended.
 mod outcome;
-// What each step does.
+// What each action does.
 mod perform;
 // The dry run.
 mod plan;
-// Work on a flow before it copies from the active cluster.
-mod preparation;
 // Producer ids that must not be handed out twice.
 mod producer_ids;
 // How far a flow has copied, and where its source ends.
@@ -98,8 +98,8 @@ mod retention;
 mod returned_ranges;
 // Groups that a failover moves backwards.
 mod rewinds;
-// One operation, step after step.
-mod runner;
+// One request, action after action.
+mod reconciler;
 // Stopping and starting flows.
 mod running;
 // Unsent records that stay at the standby.
@@ -134,33 +134,29 @@ mod unsent;
 // Who may write.
 mod writes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use strait_failover::operation::{Operation, OperationState};
+use strait_failover::placement::{AbortError, Request};
 use strait_failover::report::Report;
-use strait_replicator_flow::clock::unix_ms;
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::StoredOffsets;
-use tokio::sync::{Notify, OwnedMutexGuard};
-use tracing::warn;
+use tokio::sync::{OwnedMutexGuard, watch};
 
 use super::readiness::Clusters;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
 use super::{FailoverContext, GatewayStatus};
-use crate::control::{ControlError, OPERATION, WAITING};
+use crate::control::{ControlError, WAITING};
 pub use active::ActiveSide;
-use lease::Candidates;
 pub use moves::AskedMove;
 pub use plan::Plan;
 pub(super) use progress::Leg;
 pub use request::{Asked, OperationError};
-use runner::Runner;
 use source_growth::SourceGrowth;
 
 /// Between looks at the operations of other daemons.
@@ -174,9 +170,8 @@ pub struct FailoverOperations {
     verifications: Verifications,
     source_growth: SourceGrowth,
     clusters: Clusters,
-    wake: Arc<Notify>,
-    /// The flows for which this daemon is changing a cluster.
-    busy: Arc<Mutex<BTreeSet<String>>>,
+    /// Tells the tasks of all pairs that this daemon has stored something.
+    wake: watch::Sender<()>,
     /// A lock for each flow's stored operation.
     storing: Arc<Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>>,
 }
@@ -187,7 +182,7 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (source_growth, wake, busy, storing) = Default::default();
+        let (source_growth, wake, storing) = Default::default();
         Self {
             clusters: Clusters::new(context.clone()),
             context,
@@ -195,7 +190,6 @@ impl FailoverOperations {
             verifications,
             source_growth,
             wake,
-            busy,
             storing,
         }
     }
@@ -228,30 +222,47 @@ impl FailoverOperations {
     fn unfinished(&self, flow: &Flow) -> Option<Operation> {
         let ids = [flow.id(), flow.reversed().id()];
         let mut latest = ids.iter().filter_map(|id| self.latest(id));
-        latest.find(|latest| !latest.state.has_ended() && !self.is_overtaken(flow, latest))
+        latest
+            .find(|latest| !latest.state.has_ended() && !self.is_overtaken(flow, latest))
+            .or_else(|| self.running_of(flow))
     }
 
-    /// The operation of a pair that has begun and not ended.
+    /// The operation of a pair that has begun and not ended. The placement has it even if its cluster has lost the journal.
     fn running_of(&self, flow: &Flow) -> Option<Operation> {
-        let ids = [flow.id(), flow.reversed().id()];
-        let mut stored = ids.iter().filter_map(|id| self.stored(id));
-        stored.find(|one| is_under_way(one) && !self.is_overtaken(flow, one))
+        let placement = self.context.control.newest_placement(flow);
+        let pending = placement.as_ref().and_then(|placement| Some(placement.pending()?.operation.clone()));
+        let stored = [flow.id(), flow.reversed().id()].into_iter().filter_map(|id| self.stored(&id));
+        let stored = stored.filter(|one| {
+            is_under_way(one) && !placement.as_ref().is_some_and(|placement| placement.supersedes(one))
+        });
+        pending.into_iter().chain(stored).max_by_key(|operation| operation.started_at_ms)
     }
 
-    /// Whether the pair's record was written by a later operation.
+    /// Whether the pair's placement has a later request.
     pub(super) fn is_overtaken(&self, flow: &Flow, operation: &Operation) -> bool {
-        self.context
-            .active_record(flow)
-            .is_ok_and(|record| record.is_some_and(|record| record.supersedes(operation)))
+        self.context.control.newest_placement(flow).is_some_and(|placement| placement.supersedes(operation))
     }
 
-    /// Whether a failover has taken the place of an operation.
-    fn is_superseded(&self, operation: &Operation) -> bool {
-        self.stored(&operation.flow).is_some_and(|stored| stored.started_at_ms > operation.started_at_ms)
-            || self
-                .context
-                .applied_flow(&operation.flow)
-                .is_some_and(|flow| self.is_overtaken(&flow, operation))
+    /// Whether a failover has taken the place of an operation of this flow.
+    fn is_superseded(&self, flow: &Flow, operation: &Operation) -> bool {
+        let mut stored = [flow.id(), flow.reversed().id()].into_iter().filter_map(|id| self.stored(&id));
+        let is_later = |one: Operation| {
+            one.started_at_ms > operation.started_at_ms && (one.flow == operation.flow || is_under_way(&one))
+        };
+        stored.any(is_later) || self.is_overtaken(flow, operation)
+    }
+
+    /// Whether clients can still be told to stay where an operation has found them.
+    pub fn can_abort(&self, operation: &Operation) -> Result<(), AbortError> {
+        let placement = self
+            .context
+            .applied_flow(&operation.flow)
+            .and_then(|flow| self.context.control.newest_placement(&flow));
+        match placement.as_ref().and_then(|placement| placement.request()) {
+            _ if operation.state.has_ended() => Err(AbortError::Ended),
+            Some(request) if request.operation.id == operation.id => request.can_abort(),
+            _ => Request::new(operation, "", TopicSet::NONE).can_abort(),
+        }
     }
 
     /// The newest operation of some flow, by its id.
@@ -299,8 +310,7 @@ impl FailoverOperations {
     pub(super) async fn run(&self) {
         let context = &self.context;
         tokio::join!(
-            self.carry_out(),
-            self.guard(),
+            self.reconcile_pairs(),
             closed_side::keep_closed(self),
             self.source_growth.watch(self),
             grants::keep_stored(context),
@@ -310,88 +320,7 @@ impl FailoverOperations {
         );
     }
 
-    /// Carries out the operations that no other daemon does, forever.
-    async fn carry_out(&self) {
-        let (mut candidates, mut tasks) = (Candidates::default(), FuturesUnordered::new());
-        let mut changes = self.context.control.monitored();
-        // By flow: the id of the last operation that was aborted, and the reason.
-        let mut aborts = BTreeMap::new();
-        loop {
-            for flow in &self.context.control.applied_flows().flows {
-                self.show_active_side(flow);
-                let id = flow.id();
-                let Some(operation) = self.stored(&id) else { continue };
-                if let Some(because) = &operation.aborted_because {
-                    aborts.insert(id.clone(), (operation.id.clone(), because.clone()));
-                }
-                if !is_under_way(&operation) {
-                    continue;
-                }
-                // A replaced operation can be ended only when its cluster has returned.
-                if self.context.is_away(&flow.target) && self.is_overtaken(flow, &operation) {
-                    continue;
-                }
-                if candidates.may_run(&self.context, &operation) && self.take(&id) {
-                    let lost_abort = aborts
-                        .get(&id)
-                        .filter(|(of, _)| *of == operation.id && operation.aborted_because.is_none());
-                    tasks.push(Box::pin(self.continue_operation(
-                        flow.clone(),
-                        operation,
-                        lost_abort.cloned(),
-                    )));
-                }
-            }
-            tokio::select! {
-                () = self.wake.notified() => {}
-                Ok(()) = changes.changed() => {}
-                () = tokio::time::sleep(INTERVAL) => {}
-                Some(()) = tasks.next() => {}
-            }
-        }
-    }
-
-    /// A cluster that has lost its state can get an earlier version of an aborted operation back. `lost_abort` is then requested again.
-    async fn continue_operation(
-        &self,
-        flow: Flow,
-        mut operation: Operation,
-        lost_abort: Option<(String, String)>,
-    ) {
-        let id = flow.id();
-        let record = self.context.active_record(&flow).ok().flatten();
-        match record.filter(|record| record.supersedes(&operation) && record.flow() != id) {
-            // Its cluster was lost, and clients have failed over to the other one meanwhile.
-            Some(record) => {
-                let found = findings::kept(&self.context, &operation);
-                operation.supersede(&record.operation, unix_ms());
-                let ended = async {
-                    findings::report(&self.context, &operation, found).await?;
-                    self.context.control.write_document(&id, OPERATION, &operation).await
-                };
-                if let Err(error) = ended.await {
-                    warn!(flow = id, %error, "a failover replaced an earlier operation, but Strait failed to mark the earlier operation as aborted");
-                }
-            }
-            None => {
-                let requested = match &lost_abort {
-                    Some(abort) => self.context.control.write_document(&id, request::ABORT, abort).await,
-                    None => Ok(()),
-                };
-                match requested {
-                    Ok(()) => Runner::run(self, operation).await,
-                    Err(error) => {
-                        warn!(flow = id, %error, "failed to store the abort of a failover operation again, retrying")
-                    }
-                }
-            }
-        }
-        // An operation that cannot be stored is not tried again at once.
-        tokio::time::sleep(INTERVAL / 5).await;
-        self.release(&id);
-    }
-
-    /// Keeps a runner from replacing a failover that was stored between its check and its own write.
+    /// Keeps the reconciler from replacing a failover that was stored between its check and its own write.
     async fn lock_stored(&self, flow: &str) -> OwnedMutexGuard<()> {
         let lock = self
             .storing
@@ -401,14 +330,6 @@ impl FailoverOperations {
             .or_default()
             .clone();
         lock.lock_owned().await
-    }
-
-    fn take(&self, flow: &str) -> bool {
-        self.busy.lock().unwrap_or_else(PoisonError::into_inner).insert(flow.to_owned())
-    }
-
-    fn release(&self, flow: &str) {
-        self.busy.lock().unwrap_or_else(PoisonError::into_inner).remove(flow);
     }
 }
 

@@ -1,35 +1,23 @@
-//! Finds the operation that takes clients to a cluster, and copies back to the other cluster when that one returns. A request may name
-//! the operation itself, and must then pass the same checks.
+//! Finds the operation that takes clients to a cluster. A request may name the operation itself, and must then pass the same checks.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use strait_client::IsolationLevel;
-use strait_failover::active_side::ActiveRecord;
-use strait_failover::duty::CopyBack;
 use strait_failover::move_choice::{Objection, Origin, Situation};
-use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
+use strait_failover::operation::{Operation, OperationKind, Options};
+use strait_failover::placement::Placement;
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
-use tracing::info;
 
-use super::aside;
-use super::outcome::NotDone;
 use super::progress::Leg;
-use super::progress::{Offsets, ends_at};
-use super::request::{Chosen, Occasion};
+use super::request::Chosen;
 use super::steps::{LISTING_LIMIT, Steps};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;
-use crate::failover::reports::REPORT;
 use crate::wait::Wait;
 
 /// How long a move waits for a reverse, which Strait may have begun automatically.
 const REVERSE_LIMIT: Duration = Duration::from_secs(10);
-/// How long a returned cluster is searched for damage outside an operation.
-const COMPARISON_LIMIT: Duration = Duration::from_secs(15);
 
 /// A move that somebody asks for.
 #[derive(Clone, Debug, Default)]
@@ -96,9 +84,9 @@ impl FailoverOperations {
         asked: &Asked,
     ) -> Result<(Origin, Option<String>), OperationError> {
         let accepts_loss = asked.kind == OperationKind::Failover;
-        let (origin, record) = self.look_at(inbound, &asked.topics, accepts_loss).await?;
+        let (origin, placement) = self.look_at(inbound, accepts_loss).await?;
         let situation =
-            Situation { origin, accepts_loss, ..self.situation(inbound, record.as_ref(), &asked.topics) };
+            Situation { origin, accepts_loss, ..self.situation(inbound, placement.as_ref(), &asked.topics) };
         Ok((origin, situation.objection_to(asked.kind).map(|one| self.explain(one, origin, inbound))))
     }
 
@@ -113,9 +101,9 @@ impl FailoverOperations {
                 return Err(OperationError::Option { key: "to", value: to, allowed });
             }
         };
-        let (origin, record) = self.look_at(&inbound, &topics, accepts_loss).await?;
+        let (origin, placement) = self.look_at(&inbound, accepts_loss).await?;
         let situation =
-            Situation { origin, accepts_loss, ..self.situation(&inbound, record.as_ref(), &topics) };
+            Situation { origin, accepts_loss, ..self.situation(&inbound, placement.as_ref(), &topics) };
         let kind = situation.operation_to(&to).ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
@@ -133,42 +121,41 @@ impl FailoverOperations {
         })
     }
 
-    /// Reads both clusters before a move along the `inbound` flow. Returns the state of its source, and the pair's record.
+    /// Reads both clusters before a move along the `inbound` flow. Returns the state of its source, and the pair's placement.
     async fn look_at(
         &self,
         inbound: &Flow,
-        topics: &[String],
         accepts_loss: bool,
-    ) -> Result<(Origin, Option<ActiveRecord>), OperationError> {
+    ) -> Result<(Origin, Option<Placement>), OperationError> {
         self.context.control.read_documents_at(&inbound.target, &inbound.id()).await?;
         let is_origin_up = self.is_readable(&inbound.source, &inbound.id(), accepts_loss).await?;
         if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_reverse(inbound)).await);
         }
-        let record = self.as_seen_by(topics, self.context.active_record(inbound).ok().flatten());
+        let placement = self.context.control.placement(inbound).ok().flatten();
         let origin = match is_origin_up {
-            true => self.inspect_origin(inbound, record.as_ref()).await,
+            true => self.inspect_origin(inbound, placement.as_ref()).await,
             false => Origin::Unreachable,
         };
-        Ok((origin, record))
+        Ok((origin, placement))
     }
 
-    /// What the stored records say about a move along the `inbound` flow.
+    /// What the placement says about a move along the `inbound` flow.
     fn situation<'a>(
         &self,
         inbound: &Flow,
-        record: Option<&'a ActiveRecord>,
+        placement: Option<&'a Placement>,
         topics: &[String],
     ) -> Situation<'a> {
         let (context, outbound) = (&self.context, inbound.reversed().id());
-        let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
+        let (back, leaving) = (context.control.wanted(&outbound), context.control.wanted(&inbound.id()));
         Situation {
-            record,
+            placement,
             have_never_left: context.applied_flow(&inbound.id()).is_none()
-                && context.active_record(&inbound.reversed()) == Ok(None),
+                && context.control.placement(&inbound.reversed()) == Ok(None),
             is_operation_running: self.running_of(inbound).is_some(),
             is_destination_copied: self.is_copied_back(inbound),
-            is_at_rest: (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
+            is_at_rest: (back.is_settled_way_back() || back.is_derived && !topics.is_empty())
                 && self.is_copied_back(&inbound.reversed()),
             has_failed_over_topics: leaving.has_unsent && leaving.split().is_some(),
 
@@ -224,9 +211,9 @@ impl FailoverOperations {
     }
 
     /// The state of a flow's source that answers.
-    async fn inspect_origin(&self, flow: &Flow, record: Option<&ActiveRecord>) -> Origin {
+    async fn inspect_origin(&self, flow: &Flow, placement: Option<&Placement>) -> Origin {
         let steps = Steps::watching(self.context.clone(), &flow.id(), &TopicSet::ALL);
-        if self.is_replaced(&steps, flow, record).await {
+        if self.is_replaced(&steps, flow, placement).await {
             Origin::Replaced
         } else if self.is_emptied(&steps).await {
             Origin::Emptied
@@ -236,13 +223,14 @@ impl FailoverOperations {
     }
 
     /// Whether another cluster answers at the address of a flow's source than the one at which clients have worked.
-    async fn is_replaced(&self, steps: &Steps, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
+    async fn is_replaced(&self, steps: &Steps, flow: &Flow, placement: Option<&Placement>) -> bool {
         let (context, id) = (&self.context, flow.id());
         // A user may have accepted the new cluster since the last move, which only the positions of the flow show.
-        if context.applied_flow(&id).is_some() && !context.control.role(&id).is_held {
+        if context.applied_flow(&id).is_some() && !context.control.wanted(&id).is_held {
             return steps.new_source_id().await.is_ok_and(|new| new.is_some());
         }
-        let Some(known) = record.and_then(|record| record.cluster_ids.get(&flow.source)) else {
+        let Some(known) = placement.and_then(|placement| placement.site(&flow.source).cluster_id.as_ref())
+        else {
             return false;
         };
         steps
@@ -267,103 +255,5 @@ impl FailoverOperations {
     async fn await_reverse(&self, flow: &Flow) {
         let is_reverse = |running: Operation| running.kind == OperationKind::Reverse;
         Wait::every(INTERVAL).until(|| !self.running_of(flow).is_some_and(is_reverse)).await;
-    }
-
-    /// The last operation, if it is an unplanned move that has left the flow's source behind.
-    pub(super) fn awaits_copy_back(&self, flow: &Flow) -> Option<Operation> {
-        self.stored(&flow.id())
-            .filter(|last| self.is_reverse_due(flow, last) || self.holds_opposite_flow(flow, last))
-    }
-
-    /// Begins a reverse after that operation. Both clusters must be up.
-    pub(super) async fn copy_back(&self, flow: &Flow, last: Operation) -> Result<(), NotDone> {
-        let id = flow.id();
-        if self.is_still_blocked(flow).await {
-            return Ok(());
-        }
-        let steps = Steps::new(self.context.clone(), &last);
-        if let Some(cluster_id) = steps.new_source_id().await? {
-            return Err(NotDone::lasting(format!(
-                "{} has returned with the new cluster id {cluster_id}; to fill it, run `strait move {id} --to {}`",
-                flow.source, flow.target
-            )));
-        }
-        // Nobody has asked for a reverse, so it runs only if the source may need a refill.
-        if !self.is_reverse_due(flow, &last)
-            && matches!(
-                timeout(self.context.scale(flow).apply(COMPARISON_LIMIT), Box::pin(steps.is_source_intact()))
-                    .await,
-                Ok(Ok(true))
-            )
-        {
-            let _storing = self.lock_stored(&id).await;
-            self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;
-            return steps
-                .change_role(&flow.reversed(), |role| role.is_held &= !self.holds_opposite_flow(flow, &last))
-                .await;
-        }
-        let author = Author { name: "strait".to_owned(), reason: format!("{} has returned", flow.source) };
-        let options = Options { force: false, unsent: Unsent::default(), ..last.options };
-        let asked =
-            Asked { kind: OperationKind::Reverse, options, topics: Vec::new(), is_drill: false, author };
-        let copied = self.copied_topics(flow).await.map_err(NotDone::not_yet)?;
-        self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;
-        // Another daemon may have been faster.
-        if self.stored(&id).is_some_and(|stored| stored.id == last.id) {
-            // The approval of the move covers this.
-            let operation =
-                self.prepare(flow, &asked, &copied, Occasion::Request).await.map_err(NotDone::not_yet)?;
-            self.begin(flow, operation).await.map_err(NotDone::not_yet)?;
-            info!(
-                flow = id,
-                cluster = flow.source,
-                "a cluster has returned after a move, so Strait brings it up to date"
-            );
-        }
-        Ok(())
-    }
-
-    /// Whether all the transactions are still open that keep topics from being copied back to the flow's source.
-    async fn is_still_blocked(&self, flow: &Flow) -> bool {
-        let blocked_by = self.context.control.role(&flow.reversed().id()).blocked_by;
-        if blocked_by.is_empty() || !self.is_copied_back(flow) {
-            return false;
-        }
-        let starts = Offsets::from_iter(
-            blocked_by.into_iter().map(|one| ((one.topic, one.partition), one.start_offset)),
-        );
-        let topics = Vec::from_iter(BTreeSet::from_iter(starts.keys().map(|(topic, _)| topic.clone())));
-        let readable = self.clusters.ask(&flow.source, async |source| {
-            source.refresh(Some(&topics)).await.map_err(|error| error.to_string())?;
-            ends_at(&source, &flow.source, &topics, IsolationLevel::ReadCommitted)
-                .await
-                .map_err(|error| error.reason)
-        });
-        readable.await.map_or(true, |ends| starts.iter().all(|(place, start)| ends.get(place) == Some(start)))
-    }
-
-    /// Whether the `last` operation is a failover that has held the running opposite flow of a two-way pair.
-    fn holds_opposite_flow(&self, flow: &Flow, last: &Operation) -> bool {
-        let control = &self.context.control;
-        last.is_emergency()
-            && last.reverse_ran
-            && control.role(&flow.reversed().id()).is_held
-            && !control.has_derived_flow(flow)
-            && !self.runs(flow)
-            && !self.is_overtaken(flow, last)
-    }
-
-    fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {
-        let control = &self.context.control;
-        let ids = control.document_ids(&last.flow, REPORT);
-        let copy_back = CopyBack {
-            attempts: ids.iter().rev().take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count(),
-            is_running: self.is_copied_back(flow),
-            is_unfinished: !control.role(&flow.reversed().id()).blocked_by.is_empty()
-                || control.role(&flow.id()).unsent_records > Some(0)
-                    && matches!(aside::stored(&self.context, flow), Ok(None)),
-            was_aborted_on_request: self.was_aborted_on_request(last),
-        };
-        copy_back.is_due(last, unix_ms()) && !self.runs(flow)
     }
 }

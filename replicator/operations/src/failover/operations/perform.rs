@@ -1,11 +1,12 @@
-//! What each step does. A step may have been done before, in whole or in part, by a daemon that died.
+//! What each action does. It may have been done before, in whole or in part, by a daemon that died.
 
 use std::time::Duration;
 
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
+use strait_failover::operation::{Direction, OperationKind, Side};
+use strait_failover::reconcile::Action;
 use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::age_limits;
 use super::aside::{self, Topics};
@@ -28,32 +29,43 @@ const VERDICT_LIMIT: Duration = Duration::from_secs(2);
 const PREPARATION_LIMIT: Duration = Duration::from_secs(8);
 
 impl Steps {
+    /// `began` is the time of the first attempt.
     pub(super) async fn perform(
         &self,
-        step: Step,
+        action: Action,
+        began: Instant,
         with: &FailoverOperations,
-        operation: &Operation,
         findings: &mut Findings,
     ) -> Tried {
-        let left = operation.kind.leaves();
-        let direction = left.outgoing();
-        if step == Step::CloseSource && operation.kind != OperationKind::Failover {
-            self.restore_selection().await?;
-        }
-        if matches!(step, Step::RunFlow | Step::RunReverse) && operation.state == OperationState::Running {
-            let starting = if step == Step::RunFlow { Direction::Forward } else { Direction::Back };
-            Box::pin(self.hand_over_synced_groups(starting, findings)).await;
-        }
-        let gateway = || GatewaySteps::new(self, left);
-        let done = match step {
-            Step::Check => self.check(with, findings).await,
-            Step::CloseSource => self.close(Side::Source, operation, findings).await,
-            Step::CloseTarget => self.close(Side::Target, operation, findings).await,
-            Step::OpenSource => self.open(Side::Source, with, operation, findings).await,
-            Step::OpenTarget => self.open(Side::Target, with, operation, findings).await,
-            Step::AwaitQuietSource | Step::AwaitQuietTarget => self.await_quiet(direction, operation).await,
-            Step::CatchUpBack => self.catch_up(direction).await,
-            Step::Drain | Step::DrainBack => {
+        let (left, gateway) =
+            (self.asked.kind.leaves(), || GatewaySteps::new(self, self.asked.kind.leaves()));
+        let (direction, is_failover) = (left.outgoing(), self.asked.kind == OperationKind::Failover);
+        match action {
+            Action::Check => self.check(with, findings).await,
+            Action::StopCopyBack => self.stop_copy_back(direction.opposite()).await,
+            Action::CloseStandby => self.close(left.other(), findings).await,
+            Action::Examine => {
+                Box::pin(GatewaySteps::new(self, left.other())?.clear_old_cluster()).await?;
+                if self.asked.kind == OperationKind::Reverse || !self.asked.reverse_ran {
+                    Box::pin(self.check_reverse_keeps_retention(findings)).await?;
+                }
+                Box::pin(unsent::count(self, findings)).await
+            }
+            Action::FeedStandby => Box::pin(self.feed(direction, findings)).await,
+            Action::Replay => {
+                let replayed = Box::pin(aside::replay(self, Topics::Plain, findings)).await?;
+                unchanged(replayed.as_deref().unwrap_or("no records are produced again in this step"))
+            }
+            Action::CatchUp => self.catch_up(direction).await,
+            Action::CopyCanary => self.copy_canary(left, findings).await,
+            Action::PrepareGateways => Box::pin(gateway()?.prepare()).await,
+            Action::PrepareClosing => Box::pin(self.prepare_closing(direction, findings)).await,
+            Action::HoldGateways if is_failover => Box::pin(gateway()?.hold_for_failover()).await,
+            Action::HoldGateways => Box::pin(gateway()?.hold()).await,
+            Action::CommitGroups => self.commit_known_groups(findings).await,
+            Action::Close => self.close(left, findings).await,
+            Action::AwaitQuiet => self.await_quiet(direction, began).await,
+            Action::Drain => {
                 // The records of compacted topics can be produced only now, and each attempt would read them again.
                 let replay = Box::pin(aside::replay(self, Topics::Compacted, findings));
                 let replayed = self.compacted_replay.get_or_try_init(move || replay).await?.clone();
@@ -62,66 +74,54 @@ impl Steps {
                     .into_iter()
                     .fold(drained, |drained, found| Done { found, has_changed: false }.and(drained)))
             }
-            Step::CommitGroups => self.commit_known_groups(findings).await,
-            Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => unchanged(
+            Action::CarryClients => Box::pin(gateway()?.carry_clients(findings)).await,
+            Action::Open => self.open(left.other(), with, findings).await,
+            Action::SwitchGateways => Box::pin(gateway()?.switch()).await,
+            Action::MoveGroups if findings.is_closed_to_consumers => unchanged(
                 "the final offsets of the groups were committed before the cluster was opened for writes",
             ),
-            Step::SyncGroups | Step::SyncGroupsBack => self.sync_groups(direction, findings).await,
-            Step::AwaitGroups | Step::AwaitGroupsBack => self.await_groups(left).await,
-            Step::Compare | Step::CompareBack => self.compare(direction, findings).await,
-            Step::CompareRecords => unchanged("the audit compares the records"),
-            Step::PauseFlow => self.stop_forward().await,
-            Step::PauseReverse => self.pause_reverse(operation).await,
-            Step::RunFlow => self.run_flow(operation, findings).await,
-            Step::RunReverse => self.run_reverse(operation, findings).await,
-            Step::SendClientsAway => self.send_clients_away(left, operation).await,
-            Step::CopyCanary => self.copy_canary(left, findings).await,
-            Step::WriteCanary => self.write_canary(left.other(), findings).await,
-            Step::AwaitClients => self.await_clients(left.other(), findings).await,
-            Step::PrepareGateways => Box::pin(gateway()?.prepare()).await,
-            Step::HoldGateways if operation.kind == OperationKind::Failover => {
-                Box::pin(gateway()?.hold_for_failover()).await
+            Action::MoveGroups => self.sync_groups(direction, findings).await,
+            Action::WriteCanary => self.write_canary(left.other(), findings).await,
+            Action::AwaitClients => self.await_clients(left.other(), findings).await,
+            Action::AwaitGroups => self.await_groups(left).await,
+            Action::SendClientsAway => self.send_clients_away(left).await,
+            Action::Compare => self.compare(direction, findings).await,
+            Action::StopCopy => self.stop_copy(direction).await,
+            Action::Feed => Box::pin(self.feed(direction.opposite(), findings)).await,
+            Action::Conclude if is_failover => {
+                drop(
+                    timeout(self.scale().apply(SHORT_LIMIT), Box::pin(self.note_log_starts(Side::Target)))
+                        .await,
+                );
+                unchanged("")
             }
-            Step::HoldGateways => Box::pin(gateway()?.hold()).await,
-            Step::CarryClients => Box::pin(gateway()?.carry_clients(findings)).await,
-            Step::SwitchGateways => Box::pin(gateway()?.switch(operation)).await,
-            Step::ReleaseGateways => Box::pin(gateway()?.release()).await,
-            Step::CountUnsent => {
-                Box::pin(GatewaySteps::new(self, Side::Source)?.clear_old_cluster()).await?;
-                if operation.kind == OperationKind::Reverse || !operation.reverse_ran {
-                    Box::pin(self.check_reverse_keeps_retention(findings)).await?;
+            Action::Conclude => {
+                // This also makes the audit note what the new standby holds.
+                let flow = self.configured_flow()?;
+                let id =
+                    if self.asked.kind == OperationKind::Failback { flow.id() } else { flow.reversed().id() };
+                if self.context.applied_flow(&id).is_some_and(|flow| !flow.paused) {
+                    drop(timeout(VERDICT_LIMIT, Box::pin(with.readiness.show_if_ready(&id))).await);
                 }
-                Box::pin(unsent::count(self, findings)).await
+                unchanged("")
             }
-            Step::SettleUnsent => {
-                let replayed = Box::pin(aside::replay(self, Topics::Plain, findings)).await?;
-                unchanged(replayed.as_deref().unwrap_or("no records are produced again in this step"))
-            }
-        }?;
-        let is_last =
-            operation.state == OperationState::Running && operation.planned_steps().last() == Some(&step);
-        if is_last && matches!(step, Step::RunFlow | Step::RunReverse) {
-            // The status that follows a move should have a verdict. This also makes the audit note what the new standby holds.
-            let flow = self.configured_flow()?;
-            let id = if step == Step::RunFlow { flow.id() } else { flow.reversed().id() };
-            drop(timeout(VERDICT_LIMIT, Box::pin(with.readiness.show_if_ready(&id))).await);
+            // A hook may have stopped the producers, even if closing their side has changed nothing.
+            Action::Reopen if self.placement()?.site(&self.alias(left)?).must_open.is_none() => unchanged(""),
+            Action::Reopen => self.let_in(left, findings).await?,
+            Action::ReleaseGateways => Box::pin(gateway()?.release()).await,
         }
-        if is_last && operation.kind == OperationKind::Failover {
-            drop(
-                timeout(self.scale().apply(SHORT_LIMIT), Box::pin(self.note_log_starts(Side::Target))).await,
-            );
-        }
-        if operation.closes_after(step) {
-            Box::pin(self.await_configs(direction, findings)).await;
-            Box::pin(self.check_retention(findings)).await?;
-            Box::pin(self.prepare_deletions(direction, findings)).await?;
-            // The closing step repeats whatever fails here, and reports the error.
-            let prepared = async {
-                tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))
-            };
-            drop(timeout(self.scale().apply(PREPARATION_LIMIT), prepared).await);
-        }
-        Ok(done)
+    }
+
+    async fn prepare_closing(&self, direction: Direction, findings: &mut Findings) -> Tried {
+        Box::pin(self.await_configs(direction, findings)).await;
+        Box::pin(self.check_retention(findings)).await?;
+        Box::pin(self.prepare_deletions(direction, findings)).await?;
+        // Closing repeats whatever fails here, and reports the error.
+        let prepared = async {
+            tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))
+        };
+        drop(timeout(self.scale().apply(PREPARATION_LIMIT), prepared).await);
+        unchanged("")
     }
 
     /// Does ahead of time what would otherwise keep the producers waiting.
@@ -179,7 +179,7 @@ impl Steps {
             self.note_stopped_partitions(findings);
             findings.note_gaps(flow.obstacle_to_gateway().filter(|_| self.asked.has_gateways));
             self.remember_copied_ends()?;
-            if !self.asked.flow_ran && self.context.control.role(&flow.reversed().id()).has_unsent {
+            if !self.asked.flow_ran && self.context.control.wanted(&flow.reversed().id()).has_unsent {
                 let Flow { source, target, .. } = &flow;
                 findings.note(format!(
                     "Strait has not checked whether {target} lost records before clients left it; the next reverse compares it with {source}"
@@ -214,16 +214,9 @@ impl Steps {
         Ok(drained.and(self.sync_groups(direction, findings).await?))
     }
 
-    pub(super) async fn open(
-        &self,
-        side: Side,
-        with: &FailoverOperations,
-        operation: &Operation,
-        findings: &mut Findings,
-    ) -> Tried {
-        let moves_clients = operation.state == OperationState::Running;
-        let (mut jumped, mut held) = (None, Ok(()));
-        if side == Side::Target && moves_clients {
+    async fn open(&self, side: Side, with: &FailoverOperations, findings: &mut Findings) -> Tried {
+        let (operation, mut jumped) = (&self.asked, None);
+        if side == Side::Target {
             if operation.kind == OperationKind::Failover
                 && self.flow()?.may_keep_offsets()
                 && !self.switch_point()?.is_final_for(&operation.id)
@@ -245,17 +238,18 @@ impl Steps {
                 self.mark_schema_leftovers(findings).await;
             }
             self.mark_switch_point(false, findings).await?;
-            held = self.hold_copy_to_lost_cluster().await;
-        }
-        if side == Side::Source && moves_clients {
+        } else {
+            // The other cluster keeps the placement first, and may be lost from now on.
+            let flow = self.configured_flow()?;
+            self.context.control.spread_placement(&flow.source, &flow).await.map_err(NotDone::not_yet)?;
             self.mark_opposite_switch_point().await?;
         }
-        // Neither that hold nor a registry may keep producers out, so their errors come last.
-        let opened = self.let_in(side, operation, findings).await?;
+        // A registry must not keep producers out, so its error comes last.
+        let opened = self.let_in(side, findings).await?;
         let opened = opened.map(|opened| {
             jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened))
         });
-        if operation.kind == OperationKind::Failover && moves_clients {
+        if operation.kind == OperationKind::Failover {
             // Producers no longer wait, so a large flow may take its time.
             let scale = self.scale();
             let accounts = timeout(scale.apply(SHORT_LIMIT), self.accounts_without_source()).await;
@@ -274,16 +268,12 @@ impl Steps {
                 ));
             }
         }
-        held.and(opened)
+        opened
     }
 
     /// Lets applications write at a side. The inner error is that of its Schema Registry, which does not keep them out.
-    pub(super) async fn let_in(
-        &self,
-        side: Side,
-        operation: &Operation,
-        findings: &mut Findings,
-    ) -> Result<Tried, NotDone> {
+    pub(super) async fn let_in(&self, side: Side, findings: &mut Findings) -> Result<Tried, NotDone> {
+        let operation = &self.asked;
         let schemas = self.open_schemas(side, operation, findings).await;
         let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
         self.serve_clients(side).await?;
@@ -293,7 +283,8 @@ impl Steps {
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
     /// stops the producers.
-    pub(super) async fn keep_out(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+    pub(super) async fn keep_out(&self, side: Side, findings: &mut Findings) -> Tried {
+        let operation = &self.asked;
         let writes::Denied { done, still_open } = writes::close(self, side, findings).await?;
         let is_planned = side == operation.kind.leaves() && operation.kind != OperationKind::Failover;
         if is_planned && still_open.is_none() {
@@ -306,7 +297,7 @@ impl Steps {
             ));
             return Ok(done);
         }
-        let sent = self.send_clients_away(side, operation).await?;
+        let sent = self.send_clients_away(side).await?;
         findings.is_closed_to_consumers = is_planned && sent.has_changed;
         let Some(reason) = still_open.filter(|_| !sent.has_changed) else { return Ok(done.and(sent)) };
         let found = format!("{reason}, so you must stop the producers yourself");
@@ -314,26 +305,30 @@ impl Steps {
         Ok(done.and(sent).and(Done { found, has_changed: false }))
     }
 
-    async fn close(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+    async fn close(&self, side: Side, findings: &mut Findings) -> Tried {
+        let operation = &self.asked;
+        if side == Side::Source && operation.kind != OperationKind::Failover {
+            self.restore_selection().await?;
+        }
         if side == operation.kind.leaves() && operation.kind != OperationKind::Failover {
             self.read_permissions(side, findings).await?;
         }
-        let closed = self.close_cluster(side, operation, findings).await?;
+        let closed = self.close_cluster(side, findings).await?;
         with_schemas(closed, self.close_schemas(side, operation, findings).await)
     }
 
     /// A failover continues without a source that does not answer.
-    async fn close_cluster(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
-        let alias = &self.alias(side)?;
+    async fn close_cluster(&self, side: Side, findings: &mut Findings) -> Tried {
+        let (alias, operation) = (&self.alias(side)?, &self.asked);
         if !operation.options.deny_writes {
             return unchanged("writes are not denied, as requested, so you must stop the producers yourself");
         }
         if !operation.is_emergency() {
-            return self.keep_out(side, operation, findings).await;
+            return self.keep_out(side, findings).await;
         }
         let mut reason = format!("{alias} did not answer");
         if !self.context.is_away(alias) {
-            match timeout(SHORT_LIMIT, self.keep_out(side, operation, findings)).await {
+            match timeout(SHORT_LIMIT, self.keep_out(side, findings)).await {
                 Ok(Ok(done)) => return Ok(done),
                 Ok(Err(error)) => reason = error.to_string(),
                 Err(_) => {}

@@ -5,6 +5,7 @@ use strait_failover::admission::Elsewhere;
 use strait_failover::differences;
 use strait_failover::operation::{Operation, OperationKind, Side, Step, Unsent};
 use strait_failover::readiness::Readiness;
+use strait_failover::reconcile::planned_steps;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
@@ -56,7 +57,7 @@ pub struct TopicNames {
 impl FailoverOperations {
     pub(super) fn estimated_loss(&self, flow: &str) -> String {
         // A flow that is held has measured nothing of what its source has accepted since.
-        let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.role(flow).is_held);
+        let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.wanted(flow).is_held);
         let Some(mut loss) = readiness.map(|readiness| readiness.loss) else { return "not known".to_owned() };
         let Some(age) = loss.measured_at_ms.map(|at_ms| (unix_ms() - at_ms).max(0) / 1_000) else {
             return loss.describe();
@@ -71,9 +72,9 @@ impl FailoverOperations {
 
     /// Says what becomes of the records that are set aside at the source of the `resting` flow, to which clients move.
     fn warning_of_aside(&self, resting: &Flow, choice: Unsent) -> Option<String> {
-        let (Flow { source, target, .. }, role) = (resting, self.context.control.role(&resting.id()));
-        let amount = match role.unsent_records {
-            _ if !role.has_unsent => return None,
+        let (Flow { source, target, .. }, wanted) = (resting, self.context.control.wanted(&resting.id()));
+        let amount = match wanted.unsent_records {
+            _ if !wanted.has_unsent => return None,
             Some(0) => return None,
             Some(records) => format!("{records} records"),
             None => "an unknown number of records".to_owned(),
@@ -137,10 +138,10 @@ impl FailoverOperations {
             Some(operation) => self.warning_of_deleted_topics(operation).await,
             None => None,
         };
-        let record = self.as_seen_by(&asked.topics, self.context.active_record(&known).ok().flatten());
+
         let scoped = match operation {
             Some(operation) => operation,
-            None => self.scoped(&known, asked, record.as_ref(), &copied).await?,
+            None => self.scoped(&known, asked, &copied).await?,
         };
         let moving = scoped.moving();
         let afterwards = if asked.kind == OperationKind::Failback {
@@ -153,8 +154,10 @@ impl FailoverOperations {
             .context
             .reverse_of(&with_moved_topics(known.clone()), &copied)
             .map_err(OperationError::Target)?;
-        let steps = Operation { has_gateways: self.takes_gateway_along(&known, &scoped), ..scoped.clone() }
-            .planned_steps();
+        let steps = planned_steps(&Operation {
+            has_gateways: self.takes_gateway_along(&known, &scoped),
+            ..scoped.clone()
+        });
         let is_move_back = asked.kind == OperationKind::Failback;
         let readiness = self.readiness.latest(&if is_move_back { reverse.flow.id() } else { known.id() });
         let surroundings = Surroundings::of(self, &known, asked.kind);

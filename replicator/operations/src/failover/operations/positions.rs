@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
-use strait_failover::operation::{Direction, Step};
+use strait_failover::operation::Direction;
 use strait_failover::repair::Damage;
 use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
@@ -36,7 +36,7 @@ struct Chosen {
 
 /// Lets the flow begin where the copy ended, or where its target has to be refilled.
 pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findings) -> Result<(), NotDone> {
-    let (Starting { leg, opposite, resting, opened, .. }, refill) = (starting, starting.refill());
+    let (Starting { leg, opposite, opened, .. }, refill) = (starting, starting.refill());
     let home_ends = ends_of(opposite).await?;
     // Home may also have lost records that were never copied, which only its end shows.
     if refill.is_some() || opened.is_unplanned {
@@ -45,7 +45,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         intact_until.extend(damaged.map(|(place, damage)| (place, damage.lost_from)));
         lost_offsets::rewind_at_source(steps, &intact_until, findings).await?;
     }
-    if !resting.is_inverse {
+    if !starting.is_inverse {
         let Some(repair) = refill else { return Ok(()) };
         findings.note_gap(
             "Strait does not restore lost records between clusters that replicate in both \
@@ -81,13 +81,13 @@ async fn choose(
     home_ends: &Offsets,
     findings: &mut Findings,
 ) -> Result<Chosen, NotDone> {
-    let Starting { leg, opposite, resting, opened, .. } = starting;
+    let Starting { leg, opposite, opened, .. } = starting;
     let remote_ends = ends_of(leg).await?;
     let (metadata, begun, copied) =
         (leg.source.metadata().await, leg.stored().await?, opposite.newest_stored().await?);
     let kept = Vec::from_iter(remote_ends.keys().filter(|(topic, _)| leg.flow.keeps_offsets(topic)).cloned());
     // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
-    let remote_starts = match kept.is_empty() || resting.has_unsent {
+    let remote_starts = match kept.is_empty() || starting.has_unsent {
         true => Offsets::new(),
         false => starts_at(&leg.source, &leg.flow.source, &kept).await?,
     };
@@ -113,7 +113,7 @@ async fn choose(
     let is_new_cluster = opposite.stored_topics().await?.is_empty();
     let recreated = recreated_partitions(opposite).await?;
     let of_flow = PartitionFacts {
-        may_have_unsent: resting.has_unsent || steps.was_two_way()?,
+        may_have_unsent: starting.has_unsent || steps.was_two_way()?,
         has_anonymous_copies: !opposite.flow.has_producer_id(),
         had_anonymous_copies: steps.context.has_copied_anonymously(&opposite.flow),
         was_copying: starting.was_copying,
@@ -210,9 +210,7 @@ async fn emptied_during_move(
 ) -> Result<Offsets, NotDone> {
     let is_emptied = match direction {
         // The target stores the operation, which it has then lost too.
-        Direction::Forward => {
-            steps.context.control.operation(&steps.id).is_some_and(|one| one.has_lost_result(Step::DrainBack))
-        }
+        Direction::Forward => steps.placement()?.request().is_some_and(|request| request.has_lost_journal),
         Direction::Back => repair.is_none() && home_ends.is_empty() && opposite.is_source_emptied().await?,
     };
     if !is_emptied {

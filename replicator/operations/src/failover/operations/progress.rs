@@ -223,16 +223,6 @@ impl Leg {
         &self.selection
     }
 
-    /// The same flow and clusters for these topics.
-    pub(super) fn of_other_topics(
-        &self,
-        context: &FailoverContext,
-        topics: BTreeSet<String>,
-    ) -> Result<Self, NotDone> {
-        let flow = way_back::narrowed(self.flow.clone(), &TopicSet::only(topics));
-        Self::new(context, flow, self.source.clone(), self.target.clone())
-    }
-
     /// Whether a move has found that the remote topic of this topic was deleted.
     pub(super) fn is_leftover(&self, topic: &str) -> bool {
         self.leftovers.contains(topic)

@@ -77,7 +77,7 @@ impl Steps {
         if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
             findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
         }
-        if is_rebuilt && self.asked.all_at_target() != TopicSet::ALL {
+        if is_rebuilt && self.context.control.wanted(&self.id).at_target != TopicSet::ALL {
             deleted_topics::check_staying_topics_exist(self, leg).await?;
         }
         let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
@@ -107,11 +107,11 @@ impl Steps {
 
     /// A promote also begins to copy back the topics that have failed over before it. Only their reverse can refill the source.
     pub(super) async fn check_earlier_topics_need_no_refill(&self) -> Result<(), NotDone> {
-        let (id, role, moved) =
-            (&self.id, self.context.control.role(&self.id), self.asked.others_at_target());
+        let (id, wanted, moved) =
+            (&self.id, self.context.control.wanted(&self.id), self.asked.others_at_target());
         let awaits_reverse = match self.pending_repair()? {
             Some(repair) => !repair.is_refill_begun,
-            None => role.has_unsent && role.unsent_records.is_none(),
+            None => wanted.has_unsent && wanted.unsent_records.is_none(),
         };
         if !awaits_reverse
             || moved == TopicSet::NONE

@@ -3,14 +3,12 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use strait_failover::active_side::{ActiveRecord, UnknownSide};
 use strait_failover::admission::{Admission, Elsewhere, Refusal, must_be_ready};
-use strait_failover::operation::{
-    AbortError, Direction, Operation, OperationKind, OperationState, Options, Side,
-};
-use strait_failover::role::DerivedFlow;
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Options, Side};
+use strait_failover::placement::{AbortError, Phase, Placement, UnknownSide};
+use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
-use strait_failover::turn::{Turn, WrongTurn};
+use strait_failover::turn::{self, WrongTurn};
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
@@ -21,9 +19,11 @@ use super::retention::Comparison;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
 use super::{FailoverOperations, findings};
+use crate::control::way_back::{derive, names_to_keep};
 use crate::control::{Author, ControlError, Document, How, OPERATION, WAITING};
 use crate::failover::gateway::obstacle_to_move;
-use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, with_moved_topics};
+use crate::wait::Wait;
 
 /// Asks that a running operation is aborted.
 pub(super) const ABORT: &Document<(String, String)> = &Document::new("operation-abort");
@@ -31,6 +31,9 @@ pub(super) const ABORT: &Document<(String, String)> = &Document::new("operation-
 const TOPICS_LIMIT: Duration = Duration::from_secs(10);
 /// How long the last write of a superseded operation is waited for.
 const LAST_WRITE: Duration = Duration::from_millis(500);
+
+/// How long a request to abort waits to learn whether it has come in time. Another daemon reads it within half a second.
+const ABORT_PATIENCE: Duration = Duration::from_secs(2);
 
 /// An operation that somebody asks for.
 #[derive(Clone, Debug)]
@@ -64,8 +67,8 @@ pub(super) enum Occasion {
 /// An operation that may begin.
 struct Checked {
     flow: Flow,
-    /// Set if that flow is a way back which has yet to be stored.
-    derived: Option<DerivedFlow>,
+    /// Set if that flow is a way back which has yet to be derived with these names.
+    derived: Option<CopiedTopics>,
     operation: Operation,
 }
 
@@ -213,7 +216,7 @@ impl FailoverOperations {
         }
         operation.source_answered = *source_answers;
         if let Some(derived) = derived {
-            operation.flow_ran = self.store_way_back(&known, derived).await?;
+            operation.flow_ran = self.derive_way_back(&known, derived).await?;
         }
         let reverse = self.context.applied_flow(&known.reversed().id());
         if known.operations_need_approval || reverse.is_some_and(|reverse| reverse.operations_need_approval) {
@@ -257,7 +260,7 @@ impl FailoverOperations {
         }
         if let Some(derived) = derived {
             // The request may have held that flow already.
-            operation.flow_ran = self.store_way_back(&known, derived).await? || requested.flow_ran;
+            operation.flow_ran = self.derive_way_back(&known, derived).await? || requested.flow_ran;
         }
         let (Operation { id, started_at_ms, source_answered, .. }, approved_by) =
             (requested, Some(author.clone()));
@@ -288,15 +291,13 @@ impl FailoverOperations {
         }
     }
 
-    /// Stores the way back that an operation has derived, as a held flow. Returns whether that flow was running.
-    async fn store_way_back(&self, flow: &Flow, derived: DerivedFlow) -> Result<bool, OperationError> {
+    /// Makes a way back exist, so that an operation can belong to it. Returns whether that flow was running.
+    async fn derive_way_back(&self, flow: &Flow, names: CopiedTopics) -> Result<bool, OperationError> {
         let control = &self.context.control;
         let ran = self.context.applied_flow(&flow.id()).is_some_and(|earlier| !earlier.paused);
+        control.read_documents_at(&flow.target, &flow.id()).await?;
         control
-            .change_role(&flow.target, flow, |role| {
-                (role.is_held, role.derived) = (true, Some(derived));
-                role.set_split(&TopicSet::NONE);
-            })
+            .change_placement(&flow.target, &flow.reversed(), |placement| placement.derive_way_back(names))
             .await?;
         control.undelete(flow).await?;
         Ok(ran)
@@ -309,7 +310,7 @@ impl FailoverOperations {
         self.flow(flow)?;
         control.read_documents(flow).await?;
         let mut operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
-        operation.can_abort()?;
+        self.can_abort(&operation)?;
         if how.dry_run {
             return Ok(operation);
         }
@@ -319,9 +320,19 @@ impl FailoverOperations {
         };
         if operation.state != OperationState::AwaitingApproval {
             control.write_document(flow, ABORT, &(operation.id.clone(), because)).await?;
-            return Ok(operation);
+            // Its owner may have been about to open the destination, and only the placement says which of the two came first.
+            let known = self.flow(flow)?;
+            let is_decided = || {
+                control.newest_placement(&known).is_none_or(|placement| placement.phase() != Phase::Leaving)
+            };
+            Wait::every(LAST_WRITE / 10).at_most(ABORT_PATIENCE).until(is_decided).await;
+            return match self.can_abort(&operation) {
+                Err(AbortError::Final(step)) => Err(AbortError::Final(step).into()),
+                _ => Ok(operation),
+            };
         }
-        operation.abort(because, unix_ms())?;
+        operation.end(Some(because), unix_ms());
+        findings::report(&self.context, &operation, Findings::default()).await?;
         match self.stored(flow).is_some_and(|stored| stored.id == operation.id) {
             true => control.write_document(flow, OPERATION, &operation).await?,
             false => control.remove_document(flow, WAITING).await?,
@@ -341,17 +352,19 @@ impl FailoverOperations {
     ) -> Result<Operation, OperationError> {
         let (id, context) = (flow.id(), &self.context);
         let storing = self.lock_stored(&id).await;
-        let record = context.active_record(flow).ok().flatten();
+        // The checks of a request take time, in which another one may have begun.
+        context.control.read_documents(&id).await?;
         let earlier = self.running_of(flow);
-        let has_moved = record.as_ref().is_some_and(|record| match record.returned_topics.is_empty() {
-            true => record.writes_at() == Some(&flow.target),
-            false => record.flow() != id,
-        });
+        if let Some(running) = earlier.as_ref().filter(|running| !operation.can_supersede(running)) {
+            return Err(OperationError::Running { flow: running.flow.clone(), kind: running.kind });
+        }
         // A failover that waited for its approval may find that the promote has ended meanwhile.
-        if let Some(record) =
-            record.filter(|_| earlier.is_some() || has_moved && operation.kind == OperationKind::Failover)
-        {
-            record.hand_over(&mut operation);
+        let takes_over = |placement: &Placement| {
+            earlier.is_some()
+                || operation.kind == OperationKind::Failover && placement.has_all_at(&flow.target)
+        };
+        if let Some(placement) = context.control.placement(flow).ok().flatten().filter(takes_over) {
+            placement.hand_over(&mut operation, &flow.source);
         }
         context.control.write_document(&id, OPERATION, &operation).await.map_err(|error| match error {
             ControlError::Target { .. } => ControlError::Unfinished(format!(
@@ -360,7 +373,7 @@ impl FailoverOperations {
             error => error,
         })?;
         drop(storing);
-        self.wake.notify_one();
+        self.wake.send_replace(());
         // One of the other direction is stored at the lost cluster, and is ended when that cluster returns.
         if let Some(mut earlier) = earlier.filter(|earlier| earlier.flow == id) {
             let found = findings::kept(context, &earlier);
@@ -390,35 +403,27 @@ impl FailoverOperations {
         &self,
         id: &str,
         asked: &Asked,
-    ) -> Result<(Flow, Option<DerivedFlow>), OperationError> {
-        let (context, role) = (&self.context, self.context.control.role(id));
-        let forward =
-            context.control.applied_flows().flows.iter().find(|flow| flow.reversed().id() == id).cloned();
-        // It may still be copying only the topics that had moved before the whole flow failed over.
-        let awaits_reverse = |forward: &Flow| {
-            context.control.role(&forward.id()).is_held
-                && context
-                    .last_finished(&forward.id())
-                    .is_some_and(|last| last.kind == OperationKind::Failover)
+    ) -> Result<(Flow, Option<CopiedTopics>), OperationError> {
+        let (context, control, wanted) =
+            (&self.context, &self.context.control, self.context.control.wanted(id));
+        let forward = control.applied_flows().flows.iter().find(|flow| flow.reversed().id() == id).cloned();
+        // One that is held may lack the names of topics that were created since it last ran.
+        let is_missing = context.applied_flow(id).is_none() || wanted.is_derived && wanted.is_held;
+        let is_needed = |forward: &Flow| match control.placement(forward) {
+            Ok(placement) => placement.is_some_and(|placement| {
+                asked.is_emergency() || placement.is_left(&forward.target) && !wanted.is_derived
+            }),
+            Err(_) => asked.is_emergency(),
         };
-        let is_missing = context.applied_flow(id).is_none()
-            || role.derived.is_some()
-                && (role.is_held || asked.is_emergency() && forward.as_ref().is_some_and(awaits_reverse));
-        // A move of single topics may have left the way back narrower than the flow that has run since.
-        let is_needed =
-            asked.is_emergency() || asked.kind == OperationKind::Failback && role.derived.is_some();
-        let may_have_moved = |forward: &Flow| context.active_record(forward) != Ok(None);
-        let Some(forward) = forward.filter(|forward| is_missing && is_needed && may_have_moved(forward))
+        let Some(forward) = forward.filter(|forward| is_missing && is_needed(forward)).map(with_moved_topics)
         else {
             return Ok((self.flow(id)?, None));
         };
-        let moved = context.control.role(&forward.id()).split().filter(|_| asked.is_emergency());
-        let forward = narrowed(forward, &moved.unwrap_or(TopicSet::ALL));
         let failed = |error: &dyn Display| OperationError::Target(error.to_string());
         let home = context.connect(&forward.source).await.map_err(|error| failed(&error))?;
         let copied = remote_names(&forward, &home).await.map_err(|error| failed(&error))?;
-        let derived = derive_for_role(&forward, &copied).map_err(OperationError::Target)?;
-        Ok((derive(&forward, &copied).map_err(OperationError::Target)?, Some(derived)))
+        let names = names_to_keep(&forward, &copied).map_err(OperationError::Target)?;
+        Ok((derive(&forward, &copied).map_err(OperationError::Target)?, Some(names)))
     }
 
     pub(super) fn was_aborted_on_request(&self, operation: &Operation) -> bool {
@@ -449,13 +454,13 @@ impl FailoverOperations {
         for id in [&id, &flow.reversed().id()].into_iter().filter(|_| !asked.is_emergency()) {
             self.context.control.document(id, OPERATION).map_err(ControlError::from)?;
         }
-        let record = match self.context.active_record(flow) {
+        let placement = match self.context.control.placement(flow) {
             // A failover replaces a damaged record, and it needs nothing from the source.
             Err(_) if asked.is_emergency() => None,
-            record => self.as_seen_by(&asked.topics, record?),
+            placement => placement?,
         };
-        let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
-        self.check_turn(flow, &scoped, record.as_ref(), occasion)?;
+        let scoped = self.scoped(flow, asked, copied).await?;
+        self.check_turn(flow, &scoped, placement.as_ref(), occasion)?;
         let reverse = self
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
@@ -473,15 +478,18 @@ impl FailoverOperations {
             self.check_readiness(&judged, asked.is_drill).await?;
         }
         // The clocks of two daemons may differ, but the order of operations must not.
-        let earlier = record
-            .map(|record| record.operation_started_at_ms)
+        let earlier = self
+            .context
+            .control
+            .newest_placement(flow)
+            .map(|placement| placement.decided_at_ms())
             .into_iter()
             .chain(self.stored(&id).map(|one| one.started_at_ms));
         let now_ms = earlier.map(|at_ms| at_ms + 1).fold(unix_ms(), i64::max);
         let is_outbound = asked.kind.leaves() == Side::Source;
-        // On the way out, an abort must end the operation's hold even if a user has paused the flow as well.
+        // On the way out, a user's pause does not count, because the move ends it.
         let ran = |flow: &Flow| {
-            if is_outbound { !self.context.control.role(&flow.id()).is_held } else { !flow.paused }
+            if is_outbound { !self.context.control.wanted(&flow.id()).is_held } else { !flow.paused }
         };
         Ok(Operation {
             requested_by: asked.author.name.clone(),
@@ -561,7 +569,7 @@ impl FailoverOperations {
         &self,
         flow: &Flow,
         scoped: &Operation,
-        record: Option<&ActiveRecord>,
+        placement: Option<&Placement>,
         occasion: Occasion,
     ) -> Result<(), OperationError> {
         let (id, reverse) = (flow.id(), flow.reversed().id());
@@ -580,14 +588,8 @@ impl FailoverOperations {
             return Err(OperationError::Isolated(isolated.clone()));
         }
         let control = &self.context.control;
-        let turn = Turn {
-            record,
-            is_copied_back: self.is_copied_back(flow),
-            is_held_since_failover: control.role(&id).is_held && control.role(&reverse).has_unsent,
-            is_record_of_way_back: record.is_some_and(|record| control.is_derived(&record.flow())),
-        };
         let Flow { source, target, .. } = flow;
-        let advice = match turn.check(scoped) {
+        let advice = match turn::check(placement, source, scoped, self.is_copied_back(flow)) {
             Ok(()) => return Ok(()),
             Err(WrongTurn::AlreadyMoved) => {
                 return Err(OperationError::Already { flow: id, cluster: target.clone() });
@@ -602,6 +604,10 @@ impl FailoverOperations {
             Err(WrongTurn::AwaitsReverse) => format!(
                 "some topics have failed over and are not copied back yet; run `strait failover reverse {}` first",
                 if control.is_derived(&id) { &id } else { &reverse }
+            ),
+            Err(WrongTurn::AwaitsOpening) => format!(
+                "Strait is still trying to open a cluster for the topics of an earlier operation, and the daemon's log says why that fails; \
+ wait for it, or move all topics of {id}"
             ),
             Err(WrongTurn::TargetOutdated) => format!(
                 "nothing has been copied to {target} since the failover; run `strait move {id} --to {target}`, which first brings it \

@@ -287,15 +287,15 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             context.control.applied_flows().flows.iter().filter(|flow| !flow.paused && flow.has_producer_id())
         {
             let id = writer.reversed().id();
-            let role = context.control.role(&id);
+            let wanted = context.control.wanted(&id);
             // A derived flow may select only the topics of the last move, so the configured flow says which ones rest.
-            let (configured, direction) = if role.derived.is_some() {
+            let (configured, direction) = if wanted.is_derived {
                 (writer.id(), Direction::Back)
             } else {
                 (id.clone(), Direction::Forward)
             };
-            let split = context.control.role(&configured).split();
-            let rests = context.applied_flow(&id).is_some() && (role.is_held || split.is_some());
+            let split = context.control.wanted(&configured).split();
+            let rests = context.applied_flow(&id).is_some() && (wanted.is_held || split.is_some());
             let topics = split.map_or(TopicSet::ALL, |moved| {
                 if direction == Direction::Back { moved.complement() } else { moved }
             });
@@ -307,7 +307,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                 continue;
             }
             let steps = before
-                .remove(&(id.clone(), role.generation))
+                .remove(&(id.clone(), wanted.generation))
                 .filter(|steps| steps.asked.moving() == topics)
                 .unwrap_or_else(|| {
                     // Ranges name their topic's id, so a rebuilt cluster does no harm.
@@ -324,7 +324,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             if scale.is_large() {
                 steps.forget_states();
             }
-            watched.insert((id, role.generation), steps);
+            watched.insert((id, wanted.generation), steps);
         }
     }
 }

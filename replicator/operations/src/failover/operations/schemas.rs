@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, SchemaIdMode};
@@ -221,7 +221,7 @@ impl Steps {
         findings: &mut Findings,
     ) -> SchemasTried {
         let Some(pair) = self.registries(side).await? else { return Ok(None) };
-        let takes_over = ![OperationState::Aborting, OperationState::Aborted].contains(&operation.state);
+        let takes_over = side != operation.kind.leaves();
         let found = match within(OPEN_LIMIT, &pair, schema_registry::open(&pair, &operation.id, takes_over))
             .await?
         {

@@ -1,68 +1,97 @@
-//! Gathers what decides the topics of an operation. `strait-failover` has the rule.
+//! Gathers what decides the topics of an operation, and turns that operation into a request of its pair. `strait-failover` has the rules.
 
-use std::collections::BTreeSet;
-
-use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::Operation;
-use strait_failover::returning_topics::ReturningTopics;
+use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::placement::{Opposite, Request, Wanted};
 use strait_failover::scope::Scope;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
-
 use strait_replicator_flow::configuration::Flow;
 
+use super::outcome::NotDone;
+use super::progress::remote_set;
 use super::{Asked, FailoverOperations, OperationError};
-use crate::failover::way_back::selection_of;
+use crate::control::ControlError;
 
 impl FailoverOperations {
-    /// The pair's record for a move of the `topics`. A planned move of single topics is an operation of the configured flow, even if a
-    /// failback of its way back has brought clients to its target.
-    pub(super) fn as_seen_by(&self, topics: &[String], record: Option<ActiveRecord>) -> Option<ActiveRecord> {
-        let of_way_back = record
-            .as_ref()
-            .filter(|record| !topics.is_empty() && self.context.control.is_derived(&record.flow()));
-        of_way_back.and_then(ActiveRecord::as_of_opposite_flow).or(record)
-    }
-
     /// The operation that is asked for, before its time and its author are filled in.
     pub(super) async fn scoped(
         &self,
         flow: &Flow,
         asked: &Asked,
-        record: Option<&ActiveRecord>,
         copied: &CopiedTopics,
     ) -> Result<Operation, OperationError> {
-        let (id, opposite) = (flow.id(), self.context.applied_flow(&flow.reversed().id()));
+        let (id, control) = (flow.id(), &self.context.control);
         let mut operation =
             Operation { is_drill: asked.is_drill, ..Operation::new(&id, asked.kind, asked.options, 0) };
-        let (control, opposite_id) = (&self.context.control, flow.reversed().id());
-        let (role, opposite_role) = (control.role(&id), control.role(&opposite_id));
-        let mut scope = Scope::new(&asked.topics);
-        (scope.record, scope.is_derived) = (record, control.is_derived(&id));
-        scope.is_held_since_failover = role.is_held && opposite_role.has_unsent;
-        let is_return = asked.is_emergency() && (scope.is_derived || opposite_role.split().is_some());
-        let scoped = match opposite {
-            Some(opposite) if is_return => {
-                scope.is_copying_back = scope.is_derived && self.is_copied_back(&opposite);
-                let moved = opposite_role.split().unwrap_or(TopicSet::ALL);
-                let returned = role.split().filter(|_| scope.is_derived && !role.is_held);
-                let policy = selection_of(&opposite).map_err(OperationError::Target)?.policy;
-                let topics = ReturningTopics::new(copied, &moved, returned, |topic| {
-                    policy.remote_topic(opposite.name_of_source(), topic)
-                });
-                scope.apply_to_return(&mut operation, &topics)
-            }
-            _ => {
-                let mut known = BTreeSet::from_iter(copied.keys().cloned());
-                if let Some(opposite) = opposite.filter(|_| scope.includes_topics_of_target(&operation)) {
-                    known.extend(self.copied_topics(&opposite).await?.into_values());
-                }
-                scope.apply(&mut operation, known)
-            }
-        };
-        scoped.map_err(|wrong| asked.wrong_topics(wrong.allowed(&id, &flow.target)))?;
+        let mut wanted = control.wanted(&id);
+        let is_way_back = wanted.is_derived || self.context.applied_flow(&id).is_none();
+        if asked.kind == OperationKind::Reverse {
+            wanted = Wanted { at_target: self.standby_topics(flow), ..wanted };
+        }
+        let (scope, mut known) =
+            (Scope { patterns: &asked.topics, wanted: &wanted, is_way_back }, copied.clone());
+        let has_other_topics =
+            scope.includes_topics_of_target(&operation) || is_way_back && !asked.topics.is_empty();
+        if let Some(opposite) = self.context.applied_flow(&flow.reversed().id()).filter(|_| has_other_topics)
+        {
+            let others = match is_way_back {
+                // Its source may be lost, so only the placement knows the topics that it has yet to copy.
+                true => remote_pairs(&opposite, control.wanted(&opposite.id()).at_target)?,
+                false => self.copied_topics(&opposite).await?,
+            };
+            known.extend(others.into_iter().map(|(there, here)| (here, there)));
+        }
+        scope
+            .apply(&mut operation, &known)
+            .map_err(|wrong| asked.wrong_topics(wrong.allowed(&id, &flow.target)))?;
         Ok(operation)
     }
+
+    /// The topics for which a flow's source has to become the standby. Those of a way back are the ones that have failed over along it,
+    /// because the configured flow looks after all others.
+    pub(super) fn standby_topics(&self, flow: &Flow) -> TopicSet {
+        let (control, opposite) = (&self.context.control, self.context.applied_flow(&flow.reversed().id()));
+        let wanted = control.wanted(&flow.id());
+        let unfed = opposite
+            .filter(|_| wanted.is_derived)
+            .and_then(|opposite| remote_set(&opposite, &control.wanted(&opposite.id()).unfed).ok());
+        unfed.filter(|topics| !topics.is_empty()).unwrap_or(wanted.at_target)
+    }
+
+    /// An operation of this flow, as the placement of its pair keeps it.
+    pub(super) fn request_of(&self, flow: &Flow, operation: &Operation) -> Result<Request, ControlError> {
+        let (context, control, is_outbound) =
+            (&self.context, &self.context.control, operation.kind.leaves() == Side::Source);
+        let invalid = |error: NotDone| ControlError::Configuration(error.reason);
+        let topics =
+            match control.newest_placement(flow).is_some_and(|placement| placement.home() != flow.source) {
+                true => remote_set(flow, &operation.moving()).map_err(invalid)?,
+                false => operation.moving(),
+            };
+        let request = Request::new(operation, if is_outbound { &flow.source } else { &flow.target }, topics);
+        let opposite =
+            control.flow(&flow.reversed().id()).filter(|opposite| !control.is_derived(&opposite.flow.id()));
+        let Some(opposite) = opposite else { return Ok(request) };
+        if control.is_derived(&flow.id()) {
+            return Ok(request.along_way_back());
+        }
+        let is_two_way = match is_outbound {
+            true => operation.reverse_ran && !opposite.is_paused_by_user,
+            false => context.flow_of_file(&opposite.flow.id()).is_some_and(|of_file| !of_file.paused),
+        };
+        let topic = TopicSet::only(["topic".to_owned()].into());
+        let renames = remote_set(&opposite.flow, &remote_set(flow, &topic).map_err(invalid)?)
+            .map_err(invalid)?
+            != topic;
+        Ok(request.beside(if is_two_way { Opposite::TwoWay { renames } } else { Opposite::Own }))
+    }
+}
+
+/// The members of a set of a flow's topics, as far as it names them, each with its remote name.
+fn remote_pairs(flow: &Flow, topics: TopicSet) -> Result<CopiedTopics, OperationError> {
+    let policy = flow.policy().map_err(|problem| OperationError::Target(problem.allowed))?;
+    let members = topics.names().iter().filter(|_| !topics.is_open_ended());
+    Ok(members.map(|topic| (topic.clone(), policy.remote_topic(flow.name_of_source(), topic))).collect())
 }
 
 impl Asked {

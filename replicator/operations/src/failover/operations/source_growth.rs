@@ -17,9 +17,9 @@ use strait_replicator_flow::flow::ask_source_ends;
 use super::FailoverOperations;
 use super::progress::{Place, application_topics, places_of, selection_of};
 use crate::control::Document;
+use crate::control::way_back::derive;
 use crate::failover::FailoverContext;
 use crate::failover::readiness::Clusters;
-use crate::failover::way_back::derive;
 use crate::periodic::Periodic;
 
 const DOCUMENT: &Document<Growths> = &Document::new("source-growth");

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use strait_failover::copy_turn::RestingFlow;
-use strait_failover::operation::{Direction, Side, Step};
+use strait_failover::operation::{Direction, Side};
 use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
 
@@ -14,7 +13,10 @@ use super::steps::Steps;
 /// The flow that is about to copy, and what the operation knows about its two clusters.
 pub(super) struct Starting {
     pub(super) direction: Direction,
-    pub(super) resting: RestingFlow,
+    /// Its source may have records from before clients last left it, as after a failover.
+    pub(super) has_unsent: bool,
+    /// It copies each remote topic back into its original.
+    pub(super) is_inverse: bool,
     pub(super) leg: Leg,
     pub(super) opposite: Leg,
     /// Where its source was opened for clients.
@@ -31,7 +33,7 @@ impl Starting {
     pub(super) async fn gather(
         steps: &Steps,
         direction: Direction,
-        resting: RestingFlow,
+        is_inverse: bool,
     ) -> Result<Self, NotDone> {
         let (asked, (leg, opposite)) =
             (&steps.asked, (steps.leg(direction).await?, steps.leg(direction.opposite()).await?));
@@ -46,14 +48,12 @@ impl Starting {
             Direction::Back => {
                 let was_copying = asked.reverse_ran
                     && asked.kind.leaves() == Side::Target
-                    && steps
-                        .context
-                        .last_finished(&steps.id)
-                        .is_some_and(|last| last.planned_steps().contains(&Step::RunReverse));
+                    && !steps.placement()?.lacks_copy_at(&leg.flow.target);
                 (steps.switch_point()?, steps.pending_repair()?, BTreeSet::new(), was_copying)
             }
         };
-        Ok(Self { direction, resting, leg, opposite, opened, repair, replaced, was_copying })
+        let has_unsent = steps.context.control.wanted(&leg.flow.id()).has_unsent;
+        Ok(Self { direction, has_unsent, is_inverse, leg, opposite, opened, repair, replaced, was_copying })
     }
 
     /// The repair, if the flow has yet to get the positions from which it refills its target.

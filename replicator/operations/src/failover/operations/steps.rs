@@ -1,4 +1,4 @@
-//! What the steps of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
+//! What the actions of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{OnceLock, PoisonError};
@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
+use strait_failover::placement::Placement;
 use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
@@ -26,7 +27,7 @@ use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selec
 use super::seating::Seating;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
-use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, narrowed};
 
 /// How long a request waits for the lists of topics.
 pub(super) const LISTING_LIMIT: Duration = Duration::from_secs(5);
@@ -103,12 +104,34 @@ impl Steps {
         Self { identified: [(); 2].map(OnceCell::from), ..Self::new(context, &reverse) }
     }
 
-    /// Whether the groups of a failover's topics were at the target before it began. If only single topics had moved to its source, the
-    /// record of the pair speaks of the other topics.
-    pub(super) fn have_groups_arrived(&self) -> Result<bool, NotDone> {
-        let moved_to_source = self.context.control.role(&self.configured_flow()?.reversed().id()).split();
-        Ok(moved_to_source.is_none()
-            && self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target))
+    /// Whether the groups of a failover's topics were at the target before it began.
+    pub(super) fn have_groups_arrived(&self) -> bool {
+        self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target)
+    }
+
+    /// The placement of the pair, for as long as it has this operation as its request.
+    pub(super) fn placement(&self) -> Result<Placement, NotDone> {
+        let placement = self.context.control.newest_placement(&self.configured_flow()?);
+        placement
+            .filter(|placement| self.is_request_of(placement))
+            .ok_or_else(|| NotDone::lasting("a failover has replaced the operation"))
+    }
+
+    fn is_request_of(&self, placement: &Placement) -> bool {
+        placement.pending().is_some_and(|request| request.operation.id == self.asked.id)
+    }
+
+    /// Changes that placement, and stores it at the flow's target.
+    pub(super) async fn change_placement(&self, change: impl FnOnce(&mut Placement)) -> Result<(), NotDone> {
+        let (control, flow) = (&self.context.control, self.configured_flow()?);
+        control.read_documents(&self.id).await.map_err(NotDone::not_yet)?;
+        let changed = control.change_placement(&flow.target, &flow, |placement| {
+            if self.is_request_of(placement) {
+                change(placement);
+            }
+        });
+        changed.await.map_err(NotDone::not_yet)?;
+        self.placement().map(drop)
     }
 
     /// Whether `leg` is the way back of a flow whose copies have no producer id, and so look like the records of applications.
@@ -130,22 +153,12 @@ impl Steps {
     /// The flow with exactly the topics that the operation moves.
     pub(super) fn flow(&self) -> Result<Flow, NotDone> {
         let flow = self.configured_flow()?;
-        Ok(match self.asked.kind.leaves() {
-            Side::Source if !self.asked.is_partial() => match self.context.control.role(&self.id).split() {
-                Some(moved) if moved.is_open_ended() => narrowed(flow, &moved.complement()),
-                _ => flow,
-            },
-            _ => narrowed(flow, &self.selected(self.asked.moving())?),
+        let wanted = self.context.control.wanted(&self.id);
+        Ok(match self.asked.kind.leaves() == Side::Source && !self.asked.is_partial() && !wanted.is_derived {
+            true if wanted.left_out.is_open_ended() => narrowed(flow, &wanted.left_out.complement()),
+            true => flow,
+            false => narrowed(flow, &self.asked.moving()),
         })
-    }
-
-    /// Leaves out the topics that a way back does not select. Their clients had returned to its target before it was derived.
-    pub(super) fn selected(&self, topics: TopicSet) -> Result<TopicSet, NotDone> {
-        if topics.is_open_ended() || !self.context.control.is_derived(&self.id) {
-            return Ok(topics);
-        }
-        let selection = selection_of(&with_moved_topics(self.configured_flow()?))?;
-        Ok(TopicSet::only(topics.names().iter().filter(|topic| selection.moves(topic)).cloned().collect()))
     }
 
     /// Whether the operation belongs to a way back and leaves some topics at its source.
@@ -155,7 +168,7 @@ impl Steps {
 
     /// The topics that the operation moves, by their names at the target.
     pub(super) fn moving_at_target(&self) -> Result<TopicSet, NotDone> {
-        remote_set(&self.configured_flow()?, &self.selected(self.asked.moving())?)
+        remote_set(&self.configured_flow()?, &self.asked.moving())
     }
 
     /// The topics of applications that `flow` selects and has copied. The source is not asked.

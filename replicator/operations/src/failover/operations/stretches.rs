@@ -35,7 +35,7 @@ pub(super) async fn account(
     // The opposite flow can run for other topics than those that have failed over.
     let receiving = opposite.as_ref().filter(|flow| !flow.paused).map(selection_of).transpose()?;
     let is_way_back = steps.context.control.is_derived(id);
-    let back = steps.context.control.role(&leg.flow.reversed().id());
+    let back = steps.context.control.wanted(&leg.flow.reversed().id());
     let was_target_lost = back.is_held && back.has_unsent;
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
     // A failover finds its topics by their positions, so it notes no ends if a wiped target has yet to get those again.

@@ -6,7 +6,6 @@ use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
-use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::state_topic::Isolation;
 
@@ -15,8 +14,7 @@ use super::progress::{
     Offsets, Place, available_ends, ends_at, named, newest_positions, remote_set, selection_of,
 };
 use super::steps::Steps;
-use crate::failover::pair::SWITCH_POINT;
-use crate::failover::way_back::with_moved_topics;
+use crate::control::SWITCH_POINT;
 
 impl Steps {
     /// If none is stored, nothing is known about the last move.
@@ -45,28 +43,30 @@ impl Steps {
             return Ok(());
         }
         // Clients that a superseded operation has moved, or has not yet moved back, keep their switch point.
-        let has_clients = self.have_groups_arrived()?
+        let has_clients = self.have_groups_arrived()
             || asked.supersedes.as_ref().is_some_and(|before| before.id == point.operation);
         if has_clients && is_before_jump {
             return Ok(());
         }
         if !has_clients {
-            let others = self.selected(asked.others_at_target())?;
             let is_first = match self.context.control.is_derived(&self.id) {
-                // The reverse of an earlier failover has taken its topics out of the way back.
-                true => !self
-                    .copied_by(&with_moved_topics(self.configured_flow()?))
-                    .await?
-                    .keys()
-                    .any(|topic| others.contains(topic)),
-                false => others == TopicSet::NONE,
+                // The topics of an earlier failover are like all others at home once their reverse has run.
+                true => self
+                    .context
+                    .control
+                    .wanted(&self.configured_flow()?.reversed().id())
+                    .unfed
+                    .without(&self.moving_at_target()?)
+                    .is_empty(),
+                false => asked.others_at_target().is_empty(),
             };
             point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?, &asked.id);
+            let earlier = BTreeSet::from_iter(point.ends.keys().cloned());
             if is_first {
                 self.forget_outdated_repair().await?;
                 point.begin_move(asked.started_at_ms);
             }
-            match self.ends_of_moving_topics().await {
+            match self.ends_at_target().await {
                 Ok(ends) => {
                     if let Some(((topic, partition), _)) = ends.iter().find(|(_, end)| end.is_none()) {
                         let reason = format!(
@@ -78,11 +78,13 @@ impl Steps {
                         findings.note(reason);
                         point.is_complete = false;
                     }
-                    let known =
+                    let mut known =
                         Offsets::from_iter(ends.into_iter().filter_map(|(place, end)| Some((place, end?))));
                     if asked.kind == OperationKind::Failover && asked.flow_ran {
                         self.note_short_ends(&mut point, &known, findings).await?;
                     }
+                    // Topics that have moved earlier keep the ends of their own move.
+                    known.retain(|(topic, _), _| !earlier.contains(topic));
                     add_ends(&mut point, &self.cluster(Side::Target).await?, known).await;
                 }
                 Err(error) if asked.kind == OperationKind::Failover => {
@@ -191,22 +193,18 @@ impl Steps {
         }))
     }
 
-    async fn ends_of_moving_topics(&self) -> Result<BTreeMap<Place, Option<i64>>, NotDone> {
-        let flow = self.flow()?;
-        let copied = self.copied_by(&flow).await?.into_iter();
-        let moving = copied.filter(|(topic, _)| !self.asked.already_moved.contains(topic));
-        let topics: Vec<String> = match self.context.control.is_derived(&self.id) {
+    /// The ends of the moving topics. The reverse after a failover of the whole flow examines all topics, so it needs those of the others too.
+    async fn ends_at_target(&self) -> Result<BTreeMap<Place, Option<i64>>, NotDone> {
+        let (flow, asked) = (self.flow()?, &self.asked);
+        let mut topics = match self.context.control.is_derived(&self.id) {
             // The way back may not have copied anything yet.
-            true => {
-                let arrived = remote_set(&flow, &self.selected(self.asked.others_at_target())?)?;
-                self.topics_at(Side::Target)
-                    .await?
-                    .into_iter()
-                    .filter(|topic| !arrived.contains(topic))
-                    .collect()
-            }
-            false => moving.map(|(_, remote)| remote).collect(),
+            true => self.topics_at(Side::Target).await?,
+            false => self.copied_by(&flow).await?.into_values().collect(),
         };
+        if asked.kind != OperationKind::Failover || asked.is_partial() {
+            let arrived = remote_set(&flow, &asked.others_at_target())?;
+            topics.retain(|topic| !arrived.contains(topic));
+        }
         let target = self.cluster(Side::Target).await?;
         available_ends(&target, &flow.target, &topics).await
     }

@@ -59,7 +59,7 @@ impl<'a> Surroundings<'a> {
     pub(super) fn doubts(&self) -> BTreeSet<String> {
         let others = self.links().into_iter().filter(|(_, cluster)| *cluster != self.destination);
         let doubts = others.filter_map(|(flow, cluster)| {
-            let reason = self.operations.context.active_record(flow).err()?;
+            let reason = self.operations.context.control.placement(flow).err()?;
             Some(format!("make sure that no clients of these topics work at {cluster}: {reason}"))
         });
         doubts.chain(self.interrupted_paths()).collect()
@@ -185,7 +185,7 @@ impl<'a> Surroundings<'a> {
         let links = self.links();
         let names = join_all(Vec::from_iter(links.iter().map(|(flow, _)| self.names(flow, &topics)))).await;
         let records =
-            Vec::from_iter(links.iter().map(|(flow, _)| self.operations.context.active_record(flow)));
+            Vec::from_iter(links.iter().map(|(flow, _)| self.operations.context.control.placement(flow)));
         let running = Vec::from_iter(links.iter().map(|(flow, _)| {
             self.operations
                 .running_of(flow)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use strait_client::{ClientError, ConnectionError, IsolationLevel};
 use strait_failover::aside::BlockingTransaction;
 use strait_failover::damage_search::Passage;
-use strait_failover::operation::{Direction, OperationKind, OperationState};
+use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_core::copy::StoredLoss;
@@ -80,9 +80,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         })
         .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
-    if !repair.as_ref().is_some_and(|repair| repair.is_rebuilt) {
-        unsent.extend(of_earlier_failovers(steps, leg, &producers).await?);
-    }
+
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
     if records > 0 {
@@ -90,7 +88,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     }
     let aside =
         Box::pin(aside::set_aside(steps, leg, (&positions, repair.as_ref()), &unsent, findings)).await?;
-    steps.change_role(&leg.flow.reversed(), |role| role.blocked_by = blocked_by).await?;
+
     findings.note_gaps(
         blocked.as_ref().map(|reason| format!("some topics are not copied back yet, because {reason}")),
     );
@@ -110,11 +108,11 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         (repair.is_none() && !has_expired && blocked.is_none() || records > 0).then_some(unsent);
     let known = findings.unsent_records().max(Some(aside.records()).filter(|records| *records > 0));
     steps
-        .change_role(&leg.flow, |role| {
-            role.has_unsent |= records > 0;
-            if steps.asked.already_moved.is_empty() {
-                role.unsent_records = known;
-            }
+        .change_placement(|placement| {
+            let site = placement.site(&leg.flow.source);
+            let counted = if steps.asked.already_moved.is_empty() { known } else { site.unsent_records };
+            placement.note_unsent(&leg.flow.source, site.has_unsent || records > 0, counted);
+            placement.note_blocked(&leg.flow.source, blocked_by);
         })
         .await?;
     steps.check_jump(leg, &steps.switch_point()?, findings);
@@ -159,39 +157,6 @@ async fn note_deselected(
         ));
     }
     Ok(())
-}
-
-/// Counts the records of other topics that have failed over along this way back, if no reverse has followed.
-async fn of_earlier_failovers(
-    steps: &Steps,
-    leg: &Leg,
-    producers: &Arc<BTreeSet<i64>>,
-) -> Result<Vec<UnsentPartition>, NotDone> {
-    let (context, id) = (&steps.context, &steps.id);
-    if steps.asked.kind != OperationKind::Reverse
-        || !context.control.is_derived(id)
-        || steps.gets_anonymous_copies(leg)
-    {
-        return Ok(Vec::new());
-    }
-    let opposite_id = leg.flow.reversed().id();
-    let done = |flow| context.reported_operations(flow).filter(|one| one.state == OperationState::Done);
-    if done(id).take_while(|one| one.kind == OperationKind::Failover).count() < 2 {
-        return Ok(Vec::new());
-    }
-    let opposite = steps.leg(Direction::Back).await?;
-    let moved = done(&opposite_id).flat_map(|one| one.topics).map(|topic| opposite.remote_topic(&topic));
-    let topics = BTreeSet::from_iter(moved.filter(|topic| !leg.selection().moves(topic)));
-    if topics.is_empty() {
-        return Ok(Vec::new());
-    }
-    let others = &leg.of_other_topics(context, topics)?;
-    let positions = &others.stored_as(|position| position.source_offset).await?;
-    let counted = read_each(others.ends_to_copy().await?.into_keys(), |place| async move {
-        let reader = others.copied_reader(&place).committed().without(producers.clone());
-        count_partition(&reader, positions.get(&place).copied().unwrap_or(0)).await
-    });
-    Ok(counted.await?.into_iter().flatten().collect())
 }
 
 /// Names the partitions in which records of third clusters follow these offsets. They wait for the flow, and for no decision.

@@ -46,7 +46,7 @@ pub(super) async fn look(
     let without_port = running
         .flat_map(|one| &one.brokers_without_port)
         .flat_map(|(cluster, ids)| ids.iter().map(|id| (cluster.clone(), *id)));
-    let term = context.active_record(flow).ok().flatten().map_or(0, |record| record.term);
+    let term = context.control.placement(flow).ok().flatten().map_or(0, |record| record.term());
     Some(Ok(GatewayFacts {
         instances: gateway.instances.len(),
         silent_instances: names(&|one| one.is_silent),

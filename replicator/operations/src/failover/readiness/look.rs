@@ -92,7 +92,7 @@ impl Looker {
         let open_transactions = &mut self.open_transactions;
         // If single topics have moved, one flow of the pair may have none left, or only the copies of deleted ones.
         let is_split =
-            [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
+            [flow.id(), flow.reversed().id()].iter().any(|id| context.control.wanted(id).split().is_some());
         let leftovers = context.leftovers(flow).ok().filter(|_| is_split).unwrap_or_default();
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
         let log_starts = async {

@@ -191,14 +191,14 @@ impl Evaluations {
 
     /// Those of the source's `topics` whose clients have moved to the flow's target.
     pub fn moved_along(&self, flow: &Flow, topics: &[&String]) -> Vec<String> {
-        let role = self.context.control.role(&flow.id());
+        let wanted = self.context.control.wanted(&flow.id());
         let known = lock(&self.flows).get(&flow.id()).cloned();
         let Some(known) =
-            known.filter(|_| role.derived.is_none() && (role.is_held || role.split().is_some()))
+            known.filter(|_| !wanted.is_derived && (wanted.is_held || wanted.split().is_some()))
         else {
             return Vec::new();
         };
-        let (mut compiled, split) = (lock(&known.selection), role.split());
+        let (mut compiled, split) = (lock(&known.selection), wanted.split());
         let Ok(selection) = compiled.of(&with_moved_topics(flow.clone())) else { return Vec::new() };
         let moved = topics.iter().filter(|topic| {
             selection.moves(topic) && split.as_ref().is_none_or(|moved| moved.contains(topic))

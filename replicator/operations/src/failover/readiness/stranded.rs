@@ -20,7 +20,7 @@ pub(super) async fn look(
 ) -> Result<Vec<String>, String> {
     let running =
         context.flows.get(&flow.id()).filter(|_| !flow.paused && context.control.is_derived(&flow.id()));
-    let Some((running, record)) = running.zip(context.active_record(flow).ok().flatten()) else {
+    let Some((running, record)) = running.zip(context.control.placement(flow).ok().flatten()) else {
         return Ok(Vec::new());
     };
     let metadata = running.source.metadata().await;
@@ -34,7 +34,7 @@ pub(super) async fn look(
     if places.is_empty() {
         return Ok(Vec::new());
     }
-    let at = ListOffsetsAt::Timestamp(record.since_ms);
+    let at = ListOffsetsAt::Timestamp(record.since_ms());
     let ask = |cluster: Cluster| async move {
         cluster
             .list_offsets(&places, at, IsolationLevel::ReadUncommitted)

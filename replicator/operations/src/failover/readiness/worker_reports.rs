@@ -62,7 +62,7 @@ pub(super) fn read(context: &FailoverContext, id: &str) -> Option<OtherWorkers> 
         return None;
     }
     let flow = context.applied_flow(id).filter(|flow| !flow.paused)?;
-    let moved_at_ms = context.active_record(&flow).ok().flatten().map(|record| record.since_ms);
+    let moved_at_ms = context.control.placement(&flow).ok().flatten().map(|record| record.since_ms());
     let mut reports = Vec::from_iter(stored(context, id).filter(|(worker, report)| {
         *worker != context.instance && report.age() <= Duration::from_millis(report.valid_for_ms)
     }));

@@ -23,8 +23,8 @@ use strait_replicator_flow::status::{HiddenTopic, LedgerEntry};
 use super::VerifyError;
 use super::losses::Losses;
 use super::schema_ids::CommonIds;
+use crate::control::SWITCH_POINT;
 use crate::failover::FailoverContext;
-use crate::failover::pair::SWITCH_POINT;
 
 /// Connections of a verification's own, so that no fetch of the copy waits behind one of it.
 #[derive(Clone)]
@@ -98,8 +98,10 @@ impl Sides {
         let shown = context.status.flow(&flow.id()).map(|status| status.partitions).unwrap_or_default();
         let halted = shown.into_iter().filter(|one| HALTED.contains(&one.state));
         let halted = halted.map(|one| ((one.topic, one.partition), one.state)).collect();
-        let have_clients_moved =
-            context.active_record(&flow).is_ok_and(|record| record.is_some_and(|record| record.since_ms > 0));
+        let have_clients_moved = context
+            .control
+            .placement(&flow)
+            .is_ok_and(|record| record.is_some_and(|record| record.since_ms() > 0));
         let back = context.applied_flow(&flow.reversed().id());
         let anonymous_until = back
             .as_ref()

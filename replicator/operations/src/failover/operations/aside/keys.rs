@@ -38,7 +38,7 @@ pub(super) async fn restore(
     }
     let (back, opened) = (&steps.leg(Direction::Back).await?, steps.switch_point()?);
     let reverse = steps.context.applied_flow(&back.flow.id());
-    let may_be_copying = reverse.as_ref().filter(|_| !steps.context.control.role(&back.flow.id()).is_held);
+    let may_be_copying = reverse.as_ref().filter(|_| !steps.context.control.wanted(&back.flow.id()).is_held);
     if let Some(reverse) = reverse.as_ref().filter(|_| may_be_copying.is_none()) {
         steps.halt(reverse).await?;
     }

@@ -135,24 +135,13 @@ pub(super) async fn leave_out(
     store(context, flow, &others).await
 }
 
-/// Notes in a starting flow's role how many records stay set aside, in topics whose clients have not returned.
-pub(super) async fn note_others(steps: &Steps, flow: &Flow, may_have_uncounted: bool) -> Result<(), NotDone> {
-    let records = stored(&steps.context, flow)?.unwrap_or_default().records();
-    steps
-        .change_role(flow, |role| {
-            role.has_unsent &= may_have_uncounted || records > 0;
-            role.unsent_records = role.unsent_records.and(Some(records).filter(|records| *records > 0));
-        })
-        .await
-}
-
 impl Steps {
     /// When a failover has last stopped a flow, as far as that is known.
     pub(super) fn last_failover_ms(&self, flow: &Flow) -> i64 {
         let id = flow.id();
         let departure = self.context.reported_operations(&id).find(|one| one.kind.leaves() == Side::Source);
-        // The record also changes when single topics return.
-        let record = self.context.active_record(flow).ok().flatten().map(|record| record.since_ms);
+        // The placement also changes when single topics return.
+        let record = self.context.control.placement(flow).ok().flatten().map(|record| record.since_ms());
         departure.and_then(|one| one.ended_at_ms).into_iter().chain(record).min().unwrap_or(0)
     }
 }

@@ -14,7 +14,7 @@ use super::super::steps::Steps;
 use super::producer::produce;
 use super::schema_ids::SchemaIds;
 use super::{read, save, store};
-use crate::failover::pair::SWITCH_POINT;
+use crate::control::SWITCH_POINT;
 
 /// The topics whose records one call replays.
 #[derive(Clone, Copy, PartialEq, Eq)]

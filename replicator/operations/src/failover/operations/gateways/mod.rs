@@ -1,4 +1,4 @@
-//! The steps that take the clients of a gateway along. `strait_failover::gateways` has the records and their rules.
+//! The actions that take the clients of a gateway along. `strait_failover::gateways` has the records and their rules.
 
 // Describes the start of a term.
 mod arrival;
@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strait_client::Cluster;
-use strait_failover::active_side::ActiveRecord;
 use strait_failover::gateways::{Directive, Phase, Usage};
-use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::operation::{OperationKind, Side};
+use strait_failover::placement::Placement;
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::lease::LeaseTerms;
@@ -264,16 +264,11 @@ impl<'a> GatewaySteps<'a> {
             .unwrap_or_default()
     }
 
-    pub(super) async fn switch(&self, operation: &Operation) -> Tried {
-        let record =
-            self.steps.context.active_record(&self.steps.configured_flow()?).map_err(NotDone::not_yet)?;
-        let record = record
-            .filter(|record| record.operation == operation.id)
-            .ok_or_else(|| NotDone::not_yet("the active side is not yet stored"))?;
-        let directive = self.serve_at_destination(&record).await?;
+    pub(super) async fn switch(&self) -> Tried {
+        let directive = self.serve_at_destination(&self.steps.placement()?).await?;
         let found =
             format!("the gateway forwards to {} in term {}", directive.cluster, directive.term.number());
-        if operation.kind == OperationKind::Failover {
+        if self.steps.asked.kind == OperationKind::Failover {
             return changed(found);
         }
         // An instance that has yet to switch still forwards heartbeats, and its clients would rejoin if their members were gone.
@@ -282,21 +277,22 @@ impl<'a> GatewaySteps<'a> {
         changed(confirmed.map_or_else(|missing| format!("{found}, but {missing}"), |()| found.clone()))
     }
 
-    /// Lets the instances serve at the side to which the operation of `record` takes clients, in a new term unless they are there.
-    pub(super) async fn serve_at_destination(&self, record: &ActiveRecord) -> Result<Directive, NotDone> {
+    /// Lets the instances serve at the side to which the last request takes clients, in a new term unless they are there.
+    pub(super) async fn serve_at_destination(&self, placement: &Placement) -> Result<Directive, NotDone> {
+        let id = &placement.request().map(|request| request.operation.id.clone()).unwrap_or_default();
         let (last, alias) = (self.directives.newest()?, self.steps.alias(self.left.other())?);
-        let directive = match self.directives.board().arrival_of(&record.operation) {
+        let directive = match self.directives.board().arrival_of(id) {
             _ if last.cluster == alias && last.phase == Phase::Serving => last,
-            _ if last.cluster == alias => last.followed_by(Phase::Serving, record.operation_started_at_ms),
-            Some((stored, _)) => last.switched_to(&alias, record, stored),
+            _ if last.cluster == alias => last.followed_by(Phase::Serving, placement.decided_at_ms()),
+            Some((stored, _)) => last.switched_to(&alias, placement, stored),
             // Applications may have written since, so it is too late to tell where the copy ended.
             None => {
                 let arrival =
                     arrival::describe(self.steps, self.left.other(), &self.directives, false).await?;
                 last.switched_to(
                     &alias,
-                    record,
-                    self.directives.store_arrival(&record.operation, &arrival, &alias).await?,
+                    placement,
+                    self.directives.store_arrival(id, &arrival, &alias).await?,
                 )
             }
         };
@@ -305,6 +301,11 @@ impl<'a> GatewaySteps<'a> {
     }
 
     pub(super) async fn release(&self) -> Tried {
+        if self.directives.newest()?.order.operation_started_at_ms < self.steps.asked.started_at_ms
+            && self.directives.newest()?.phase == Phase::Serving
+        {
+            return unchanged("the gateway was told nothing");
+        }
         let directive = self.next_directive(Phase::Serving)?;
         self.steps.seating.cancel().await;
         self.directives.give(&directive, &directive.cluster).await?;

@@ -1,5 +1,4 @@
-//! Level 1 of the audit for the cluster that clients have left. Whatever arrives there must be a copy, and the way back must copy each
-//! topic that has moved.
+//! Level 1 of the audit for the cluster that clients have left. Whatever arrives there must be a copy.
 //!
 //! Where this daemon runs the way back, its offset map tells which offsets hold no copy. Elsewhere every new offset is in question.
 
@@ -11,8 +10,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use strait_client::{Cluster, ListOffsetsAt};
-use strait_failover::active_side::ActiveRecord;
-use strait_failover::topic_set::TopicSet;
+use strait_failover::placement::Placement;
 use strait_failover::{Offsets, Place};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::clock::unix_ms;
@@ -49,8 +47,8 @@ struct Stay {
 }
 
 impl Stay {
-    fn of(record: &ActiveRecord) -> Self {
-        Self { since_ms: record.since_ms, term: record.term }
+    fn of(record: &Placement) -> Self {
+        Self { since_ms: record.since_ms(), term: record.term() }
     }
 
     fn is_same(self, other: Self) -> bool {
@@ -70,8 +68,6 @@ struct FirstEnds {
 struct Found {
     /// When an application last wrote at the source, and in which stay.
     stray_write: Option<(i64, Stay)>,
-    /// `None` until the selections have been compared.
-    lacks_way_back: Option<bool>,
 }
 
 /// By flow.
@@ -80,15 +76,12 @@ pub(crate) struct LeftSides(Arc<Mutex<BTreeMap<String, Found>>>);
 
 impl LeftSides {
     /// When this daemon last saw an application write at the cluster that clients have left.
-    pub(crate) fn stray_write_at_ms(&self, record: &ActiveRecord) -> Option<i64> {
-        let (at_ms, stay) = self.found().get(&record.flow())?.stray_write?;
-        (stay.since_ms == record.since_ms).then_some(at_ms)
-    }
-
-    /// Whether the way back of a flow leaves out a topic that has moved.
-    pub(crate) fn lacks_way_back(&self, context: &FailoverContext, flow: &Flow) -> bool {
-        let known = self.found().get(&flow.id()).and_then(|found| found.lacks_way_back);
-        known.unwrap_or_else(|| context.topic_without_way_back(flow).is_some())
+    pub(crate) fn stray_write_at_ms(&self, record: &Placement) -> Option<i64> {
+        let found = self.found();
+        let writes = [record.home(), record.away()]
+            .into_iter()
+            .filter_map(|cluster| found.get(&record.flow_from(cluster))?.stray_write);
+        writes.filter(|(_, stay)| stay.since_ms == record.since_ms()).map(|(at_ms, _)| at_ms).max()
     }
 
     fn found(&self) -> MutexGuard<'_, BTreeMap<String, Found>> {
@@ -97,26 +90,7 @@ impl LeftSides {
 
     /// Works forever. A move changes the flows, and so starts a round.
     pub(super) async fn run(self, context: FailoverContext) {
-        tokio::join!(self.compare_selections(&context), self.watch_writers(&context));
-    }
-
-    /// It has a loop of its own, because it needs no cluster, and a move must not act on an outdated answer.
-    async fn compare_selections(&self, context: &FailoverContext) {
-        let mut monitored = context.control.monitored();
-        loop {
-            let flows = monitored.borrow_and_update().flows.clone();
-            self.found().retain(|id, _| flows.iter().any(|flow| flow.id() == *id));
-            for flow in &flows {
-                let lacks_way_back = context.topic_without_way_back(flow).is_some();
-                self.found().entry(flow.id()).or_default().lacks_way_back = Some(lacks_way_back);
-            }
-            if let Ok(Err(_)) = timeout(INTERVAL, monitored.changed()).await {
-                return;
-            }
-        }
-    }
-
-    async fn watch_writers(&self, context: &FailoverContext) {
+        let context = &context;
         let warning =
             "failed to check whether applications still write to the source after the failover, retrying";
         let mut task = Periodic::new(&context.status, Duration::ZERO, warning);
@@ -125,12 +99,13 @@ impl LeftSides {
             task.next_round().await;
             let (flows, mut before) =
                 (monitored.borrow_and_update().flows.clone(), std::mem::take(&mut watches));
+            self.found().retain(|id, _| flows.iter().any(|flow| flow.id() == *id));
             for flow in flows.iter().filter(|flow| !context.is_away(&flow.source)) {
-                let (id, record) = (flow.id(), context.active_record(flow).ok().flatten());
-                let Some(record) = record.filter(|record| record.flow() == id) else { continue };
+                let (id, record) = (flow.id(), context.control.placement(flow).ok().flatten());
+                let Some(record) = record.filter(|record| record.is_left(&flow.source)) else { continue };
                 let known = before.remove(&id).filter(|watch| watch.stay.is_same(Stay::of(&record)));
-                if record.at_target() == TopicSet::NONE {
-                    watches.extend(known.filter(|_| record.writes.is_none()).map(|watch| (id, watch)));
+                if record.writes_at(None).is_none() {
+                    watches.extend(known.map(|watch| (id, watch)));
                     continue;
                 }
                 let limit = context.scale(flow).apply(LOOK_LIMIT);
@@ -146,7 +121,7 @@ impl LeftSides {
         &self,
         context: &FailoverContext,
         flow: &Flow,
-        record: &ActiveRecord,
+        record: &Placement,
         known: Option<Watch>,
     ) -> Result<Watch, VerifyError> {
         let mut watch = match known {
@@ -155,8 +130,8 @@ impl LeftSides {
             None => Watch::new(context.connect(&flow.source).await?),
         };
         watch.stay = Stay::of(record);
-        let selection =
-            selection_of(&narrowed(flow.clone(), &record.at_target())).map_err(VerifyError::Configuration)?;
+        let selection = selection_of(&narrowed(flow.clone(), &context.control.wanted(&flow.id()).at_target))
+            .map_err(VerifyError::Configuration)?;
         let ends = watch.ends(context, flow, &selection).await?;
         let in_question = watch.in_question(context, flow, ends);
         let written = watch.written_by_applications(context, flow, in_question).await?;

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use strait_client::Cluster;
 use strait_failover::Place;
+use strait_failover::placement::Phase;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::verification::{PartitionAudit, Scope, has_lasting_records};
 use strait_replicator_core::shares::Share;
@@ -266,21 +267,30 @@ impl Auditor {
         for other in &context.control.applied_flows().flows {
             let has = |alias: &String| [&other.source, &other.target].contains(&alias);
             if let Some(record) = context
-                .active_record(other)
+                .control
+                .placement(other)
                 .ok()
                 .flatten()
                 .filter(|_| has(&self.flow.source) || has(&self.flow.target))
             {
-                moves.era = moves.era.max(record.generation);
+                moves.era = moves.era.max(record.copies_generation());
                 if has(&self.flow.source) && has(&self.flow.target) {
-                    moves.moved_at_ms = record.since_ms;
+                    moves.moved_at_ms = record.since_ms();
                 }
+                // The old direction still runs while the groups follow, although producers have arrived at its target.
+                let is_turning = matches!(record.phase(), Phase::Opening | Phase::MovingGroups);
                 if has(&self.flow.target)
-                    && (record.is_away() || record.is_split())
+                    && (is_turning
+                        || [&other.source, &other.target].iter().any(|cluster| record.is_left(cluster)))
                     && moves.involved != TopicSet::ALL
                 {
-                    moves.involved =
-                        if record.flow() == self.shared.id { record.at_target() } else { TopicSet::ALL };
+                    moves.involved = if record.flow_from(record.home()) == self.shared.id
+                        && !record.is_left(record.away())
+                    {
+                        record.at(record.away())
+                    } else {
+                        TopicSet::ALL
+                    };
                 }
             }
         }
@@ -299,7 +309,7 @@ impl Auditor {
     fn will_run(&self, flow: &Flow) -> bool {
         let (context, id) = (&self.shared.context, flow.id());
         !flow.paused
-            || !context.control.role(&id).is_held
+            || !context.control.wanted(&id).is_held
                 && context.flow_of_file(&id).is_some_and(|of_file| !of_file.paused)
     }
 

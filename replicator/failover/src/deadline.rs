@@ -1,10 +1,11 @@
-//! How long a step may take.
+//! How long an action may take.
 
 use std::time::Duration;
 
 use strait_replicator_core::lease::Moment;
 
-use super::{Operation, OperationKind, OperationState, Step};
+use crate::placement::{Course, Request};
+use crate::reconcile::Action;
 use crate::scale::Scale;
 
 /// An attempt that has begun may finish this long after the deadline.
@@ -18,7 +19,7 @@ const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
 /// 10 s, and the rest is needed to open either side.
 const HOLD_LIMIT: Duration = Duration::from_secs(7);
 
-/// The limits of one step.
+/// The limits of one action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadline {
     /// How long the step may take without progress.
@@ -30,25 +31,25 @@ pub struct Deadline {
 }
 
 impl Deadline {
-    pub fn of(operation: &Operation, step: Step, scale: Scale, now_ms: i64) -> Self {
+    pub fn of(request: &Request, action: Action, scale: Scale, now_ms: i64) -> Self {
+        let operation = &request.operation;
         let limit = Duration::from_millis(operation.options.step_timeout_ms);
         let margin = Duration::from_millis(operation.options.quiet_ms) + scale.apply(GRACE);
-        let (without_progress, attempt) = match step {
-            Step::CommitGroups | Step::PauseFlow | Step::HoldGateways | Step::CarryClients
+        let (without_progress, attempt) = match action {
+            Action::CommitGroups | Action::StopCopy | Action::HoldGateways | Action::CarryClients
                 if operation.is_emergency() =>
             {
                 (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
             }
-            Step::CountUnsent | Step::SettleUnsent => (limit, scale.apply(READING_LIMIT)),
+            Action::Examine | Action::Replay => (limit, scale.apply(READING_LIMIT)),
             // A flow that starts shows no progress until it has found the position of every partition.
-            Step::RunFlow | Step::RunReverse => (scale.apply(limit), scale.apply(limit) + margin),
+            Action::Feed | Action::FeedStandby => (scale.apply(limit), scale.apply(limit) + margin),
             _ => (limit, limit + margin),
         };
-        let can_give_up = operation.kind != OperationKind::Failover
-            && operation.state == OperationState::Running
-            && operation.can_abort().is_ok();
-        let hold = operation.steps.iter().find(|begun| can_give_up && begun.step == Step::HoldGateways);
-        let for_held_clients = hold.map(|hold| HOLD_LIMIT.saturating_sub(now_ms.since(hold.started_at_ms)));
+        let holds_clients = operation.has_gateways && request.is_planned() && request.course == Course::Asked;
+        let held_since_ms = request.leaving_since_ms.filter(|_| holds_clients);
+        let for_held_clients =
+            held_since_ms.map(|since_ms| HOLD_LIMIT.saturating_sub(now_ms.since(since_ms)));
         Self { without_progress, attempt, for_held_clients }
     }
 }
@@ -57,27 +58,32 @@ impl Deadline {
 mod tests {
     use super::*;
     use crate::operation::OperationKind::{Failover, Promote};
-    use crate::operation::Options;
+    use crate::operation::{Operation, Options};
+    use crate::topic_set::TopicSet;
 
     #[test]
     fn a_failover_waits_briefly_and_a_large_flow_gets_more_time() {
-        for (kind, step, partitions, seconds) in [
-            (Promote, Step::PauseFlow, 10, (60, 71)),
-            (Failover, Step::PauseFlow, 20_000, (20, 20)),
-            (Promote, Step::Drain, 20_000, (60, 81)),
-            (Promote, Step::RunReverse, 20_000, (120, 141)),
-            (Promote, Step::SettleUnsent, 10, (60, 1_800)),
+        for (kind, action, partitions, seconds) in [
+            (Promote, Action::StopCopy, 10, (60, 71)),
+            (Failover, Action::StopCopy, 20_000, (20, 20)),
+            (Promote, Action::Drain, 20_000, (60, 81)),
+            (Promote, Action::Feed, 20_000, (120, 141)),
+            (Promote, Action::Replay, 10, (60, 1_800)),
         ] {
             let deadline = Deadline::of(
-                &Operation::new("east--west", kind, Options::default(), 0),
-                step,
+                &Request::new(
+                    &Operation::new("east--west", kind, Options::default(), 0),
+                    "east",
+                    TopicSet::ALL,
+                ),
+                action,
                 Scale::of(partitions),
                 0,
             );
             assert_eq!(
                 (deadline.without_progress.as_secs(), deadline.attempt.as_secs()),
                 seconds,
-                "{step:?}"
+                "{action:?}"
             );
         }
     }
