@@ -6,7 +6,7 @@ use crate::readiness::facts::{Facts, SyncState, SyncedFacts, Unsynced, WhyUnsync
 use crate::way_back::WayBack;
 
 /// The value of something that a side either has or lacks.
-const PRESENT: &str = "present";
+pub const PRESENT: &str = "present";
 const ABSENT: Option<&str> = None;
 
 pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {

@@ -25,6 +25,7 @@ use utoipa::ToSchema;
 
 use crate::readiness::Check;
 use crate::readiness::facts::Facts;
+pub use access::PRESENT;
 pub use configs::{COMPARED_CONFIGS, ConfigPair, ConfigPolicy};
 
 /// A stored or served list has at most so many differences in each state.

@@ -1,13 +1,11 @@
 //! What the flow's syncs of topic ACLs, quotas, users and configs have not made equal.
 
-use strait_failover::differences::{COMPARED_CONFIGS, Kind};
+use strait_failover::differences::{COMPARED_CONFIGS, Kind, PRESENT};
 use strait_failover::readiness::facts::{SyncState, SyncedFacts, Unsynced, WhyUnsynced};
 use strait_replicator_flow::status::{
     AclRuleState, AclStatus, AclsState, ConfigState, ConfigStatus, FlowStatus, PrincipalRow, PrincipalState,
     PrincipalStatus, PrincipalsState, PrincipalsStatus,
 };
-
-const PRESENT: &str = "present";
 
 pub(super) fn facts(status: &FlowStatus) -> Vec<SyncedFacts> {
     if status.is_synced_elsewhere {
@@ -33,7 +31,11 @@ pub(super) fn facts(status: &FlowStatus) -> Vec<SyncedFacts> {
         name: "topic configs",
         key: "sync_topic_configs",
         command: "topic-configs",
-        state: SyncState::Compared,
+        state: if status.configs.at_ms == 0 && status.partition_count > 0 {
+            SyncState::Waiting
+        } else {
+            SyncState::Compared
+        },
         synced: status.configs.topics,
         differing: status.configs.configs.iter().filter_map(config).collect(),
     };
