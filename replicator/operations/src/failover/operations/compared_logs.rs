@@ -18,9 +18,9 @@ use strait_wire::batch::Record;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
-use super::progress::compacted_topics;
 use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
+use super::topic_configs::compacted_topics;
 
 /// The partitions of a flow's source, and their copies.
 pub(super) struct ComparedLogs<'a> {

@@ -99,7 +99,7 @@ impl Steps {
         findings: &mut Findings,
     ) -> Result<Done, NotDone> {
         let (Absent { leg, offsets, log_starts }, direction) = (absent, self.asked.kind.leaves().outgoing());
-        let (mut groups, Erasures { mut deleted, kept }) = tokio::try_join!(
+        let (mut groups, Erasures { mut deleted, kept, unknown }) = tokio::try_join!(
             self.deleted_offsets(&leg, &offsets),
             self.erasures(direction, &log_starts, Look::AtLogs)
         )?;
@@ -114,6 +114,9 @@ impl Steps {
                 "group {group} keeps offsets at {target} that were deleted at {source}: {error}"
             ));
         }
+        findings.note_gaps(
+            unknown.map(|reason| format!("erased records may have stayed at {}: {reason}", leg.flow.target)),
+        );
         for (obstacle, offsets) in kept {
             findings.note(describe_kept(&leg, obstacle, &offsets));
         }

@@ -18,7 +18,7 @@ use super::lost_logs::LostLogs;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, places_of, starts_at};
 use super::steps::Steps;
-use super::topic_changes::configs_at;
+use super::topic_configs::configs_at;
 use super::translation::Translation;
 use crate::control::Document;
 
@@ -44,6 +44,8 @@ pub(super) struct Erasures {
     pub(super) deleted: BTreeMap<Place, Range<i64>>,
     /// The number of those that stay.
     pub(super) kept: BTreeMap<Obstacle, Offsets>,
+    /// Why none could be judged, which only a forced move tolerates.
+    pub(super) unknown: Option<String>,
 }
 
 impl Steps {
@@ -95,7 +97,13 @@ impl Steps {
         }
         let translation = Translation::open(self, direction).await?;
         let (leg, opposite) = (&translation.out, &translation.opposite);
-        let mut all = gone_records(&translation, starts).await?;
+        let retentions = match retentions(leg, starts).await {
+            Err(error) if self.asked.options.force => {
+                return Ok(Erasures { unknown: Some(error.reason), ..erasures });
+            }
+            retentions => retentions?,
+        };
+        let mut all = gone_records(&translation, starts, retentions).await?;
         let mut expired = starts.clone();
         all.retain(|place, (facts, is_final)| {
             let is_erased = facts.verdict().is_some();
@@ -176,9 +184,9 @@ impl Steps {
 async fn gone_records(
     translation: &Translation,
     starts: &Offsets,
+    retentions: BTreeMap<String, Retention>,
 ) -> Result<BTreeMap<Place, (Facts, bool)>, NotDone> {
     let (leg, alias) = (&translation.out, &translation.out.flow.target);
-    let retentions = retentions(leg, starts).await?;
     let asked = starts.clone().into_iter().filter(|((topic, _), _)| retentions.contains_key(topic)).collect();
     let landings = translation.landings(&asked).await?;
     let read_until = translation.read_until(&landings).await?;
@@ -226,8 +234,8 @@ async fn retentions(leg: &Leg, starts: &Offsets) -> Result<BTreeMap<String, Rete
     let topics = Vec::from_iter(BTreeSet::from_iter(starts.keys().map(|(topic, _)| topic.clone())));
     let remote_topics = Vec::from_iter(topics.iter().map(|topic| leg.remote_topic(topic)));
     let (active, destination) = tokio::try_join!(
-        configs_at(&leg.source, &topics, &SURVIVAL_CONFIGS),
-        configs_at(&leg.target, &remote_topics, &SURVIVAL_CONFIGS)
+        configs_at((&leg.source, &leg.flow.source), &topics, &SURVIVAL_CONFIGS),
+        configs_at((&leg.target, &leg.flow.target), &remote_topics, &SURVIVAL_CONFIGS)
     )?;
     let rules = leg.flow.config_rules().map_err(NotDone::lasting)?;
     let retentions = active.into_iter().filter_map(|(topic, configs)| {

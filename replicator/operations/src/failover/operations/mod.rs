@@ -126,6 +126,8 @@ mod positions;
 mod third_cluster;
 // Partitions and configs that are on their way to the standby.
 mod topic_changes;
+// The configs of topics.
+mod topic_configs;
 // Where a group continues at the other side.
 mod translation;
 // Counting unsent records.

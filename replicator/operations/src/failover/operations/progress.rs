@@ -651,38 +651,6 @@ pub(super) async fn available_ends(
     Ok(listed.into_iter().map(|(place, end)| (place, end.ok().map(|end| end.offset))).collect())
 }
 
-/// Those of the `topics` at a flow's source that are compacted.
-pub(super) async fn compacted_topics(
-    leg: &Leg,
-    topics: BTreeSet<String>,
-) -> Result<BTreeSet<String>, NotDone> {
-    topics_with_config((&leg.source, &leg.flow.source), topics, ("cleanup.policy", "compact")).await
-}
-
-/// Those of the `topics` that exist, and whose config of this name contains a word.
-pub(super) async fn topics_with_config(
-    (cluster, alias): (&Cluster, &str),
-    mut topics: BTreeSet<String>,
-    (name, word): (&str, &str),
-) -> Result<BTreeSet<String>, NotDone> {
-    if topics.is_empty() {
-        return Ok(topics);
-    }
-    let existing = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(alias, &error))?;
-    topics.retain(|topic| existing.topics.contains_key(topic));
-    let described = cluster.describe_some_topic_configs(&Vec::from_iter(topics), &[name]).await;
-    let mut found = BTreeSet::new();
-    for (topic, configs) in described.map_err(|error| NotDone::at_cluster(alias, &error))? {
-        let configs = configs
-            .map_err(|error| NotDone::not_yet(format!("failed to read the configs of {topic}: {error}")))?;
-        let mut values = configs.iter().filter(|config| config.name == name).flat_map(|config| &config.value);
-        if values.any(|value| value.contains(word)) {
-            found.insert(topic);
-        }
-    }
-    Ok(found)
-}
-
 /// Where the logs of partitions start.
 pub(super) async fn starts_at(cluster: &Cluster, alias: &str, places: &[Place]) -> Result<Offsets, NotDone> {
     offsets_at(cluster, alias, places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await

@@ -1,21 +1,20 @@
 //! Waits until the partitions and configs that were changed at the active side have reached the standby. The flow writes them. If a move
 //! overtook it, the flow in the opposite direction would undo the change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use strait_client::Cluster;
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
-use strait_replicator_core::topic_plan::{BrokerDefaults, ConfigEntry, Original};
+use strait_replicator_core::topic_plan::{BrokerDefaults, Original};
 use strait_replicator_flow::cluster_id::stored_id;
-use strait_replicator_flow::flow::config_entry;
 use tokio::time::timeout;
 
 use super::outcome::NotDone;
 use super::progress::{Leg, listed};
 use super::steps::Steps;
+use super::topic_configs::configs_at;
 
 /// A flow compares the configs every 3 s. A config that takes longer has been refused, which must not keep clients from moving.
 const CONFIG_LIMIT: Duration = Duration::from_secs(5);
@@ -84,8 +83,10 @@ async fn pending_configs(leg: &Leg, topics: &[String]) -> Result<Vec<(String, St
     let rules = leg.flow.config_rules().map_err(NotDone::lasting)?;
     let (copied, defaults, mut pending) = (BTreeSet::new(), BrokerDefaults::default(), Vec::new());
     let remote_topics = Vec::from_iter(topics.iter().map(|topic| leg.remote_topic(topic)));
-    let (at_source, at_target) =
-        tokio::try_join!(configs_at(&leg.source, topics, &[]), configs_at(&leg.target, &remote_topics, &[]))?;
+    let (at_source, at_target) = tokio::try_join!(
+        configs_at((&leg.source, &leg.flow.source), topics, &[]),
+        configs_at((&leg.target, &leg.flow.target), &remote_topics, &[])
+    )?;
     for (topic, active) in at_source {
         let Some(configs) = at_target.get(&leg.remote_topic(&topic)) else { continue };
         // A flow writes at least those changes that it would write to an original.
@@ -101,20 +102,4 @@ async fn pending_configs(leg: &Leg, topics: &[String]) -> Result<Vec<(String, St
         );
     }
     Ok(pending)
-}
-
-/// The configs with these `names`, or all if there are none, of each topic that the cluster describes.
-pub(super) async fn configs_at(
-    cluster: &Cluster,
-    topics: &[String],
-    names: &[&str],
-) -> Result<BTreeMap<String, Vec<ConfigEntry>>, NotDone> {
-    let described = match names {
-        [] => cluster.describe_topic_configs(topics).await,
-        _ => cluster.describe_some_topic_configs(topics, names).await,
-    };
-    let known = described.map_err(NotDone::not_yet)?.into_iter();
-    Ok(known
-        .filter_map(|(topic, configs)| Some((topic, configs.ok()?.into_iter().map(config_entry).collect())))
-        .collect())
 }

@@ -17,8 +17,9 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::{Record, Stamp};
 
 use super::super::outcome::NotDone;
-use super::super::progress::{Leg, compacted_topics, lacks_partition, read_from};
+use super::super::progress::{Leg, lacks_partition, read_from};
 use super::super::steps::Steps;
+use super::super::topic_configs::compacted_topics;
 use super::schema_ids::SchemaIds;
 use crate::failover::repair_records;
 
