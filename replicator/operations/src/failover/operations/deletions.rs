@@ -118,7 +118,9 @@ impl Steps {
             unknown.map(|reason| format!("erased records may have stayed at {}: {reason}", leg.flow.target)),
         );
         for (obstacle, offsets) in kept {
-            findings.note(describe_kept(&leg, obstacle, &offsets));
+            let kept = describe_kept(&leg, obstacle, &offsets);
+            // Only then is it certain that somebody has erased these records, and that nobody wants them kept.
+            if obstacle == Obstacle::Uncopied { findings.note_gap(kept) } else { findings.note(kept) }
         }
         for what in describe_records(&leg, &deleted).into_iter().chain(describe_groups(&leg, &groups)) {
             done.found = format!("{}; deleted {what}", done.found);
