@@ -1,6 +1,6 @@
 //! Steps that wait for the copy: until a side is quiet, until all of it is copied.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -11,7 +11,7 @@ use strait_replicator_flow::flow::same_offsets::leader_ends;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, counted, unchanged};
-use super::progress::{Leg, Offsets, Place, named};
+use super::progress::{Leg, Offsets, Place, listed, losses_in, named};
 use super::steps::Steps;
 
 /// Between looks at ends of partitions.
@@ -132,6 +132,7 @@ impl Steps {
         self.move_late_offsets(self.asked.kind.leaves(), findings).await?;
 
         // Clients have moved by now, so the operation continues, but it does not pass.
+        findings.note_gaps(open_losses(&leg).await?);
         match (leg.hidden_topic().await?, direction) {
             (Some(reason), _) => findings.note_gap(reason),
             (None, Direction::Forward) => findings.unsent = Some(Vec::new()),
@@ -141,6 +142,20 @@ impl Steps {
         self.offset_maps.clear().await;
         unchanged(format!("the copy has reached the end of {}", counted(ends.len(), "partition")))
     }
+}
+
+/// Names the losses in the ledger that nobody has accepted. Only a forced move gets past them, or one during which they are found.
+async fn open_losses(leg: &Leg) -> Result<Option<String>, NotDone> {
+    let (id, source_id) = (leg.flow.id(), leg.source_id().await?);
+    let state = leg.target_state().await?;
+    let open = losses_in(&state, &id, &source_id)
+        .filter(|loss| !loss.is_accepted && leg.selection().moves(&loss.name.topic));
+    let partitions = Vec::from_iter(BTreeSet::from_iter(
+        open.map(|loss| format!("{}-{}", loss.name.topic, loss.name.partition)),
+    ));
+    Ok((!partitions.is_empty()).then(|| {
+        format!("{id} has losses that nobody has accepted, and `strait status {id} losses` lists their offsets: {}", listed(&partitions))
+    }))
 }
 
 /// Fails as soon as a partition ends elsewhere than `before`, until the `quiet` time has passed.
