@@ -493,7 +493,10 @@ impl Leg {
         let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset, lost_from))| {
             let (end, is_recreated) =
                 (*ends.get(&place)?, is_other_topic(metadata.topics.get(&place.0)?.id, topic_id));
-            (end > 0 && (is_recreated || offset > end || lost_from.is_some())).then_some((place, end))
+            // A log that was cut back to nothing has lost records too, whereas a recreated topic that is still empty has none to copy.
+            let is_outdated =
+                if is_recreated { end > 0 } else { offset > end || end > 0 && lost_from.is_some() };
+            is_outdated.then_some((place, end))
         });
         let outdated: Offsets = outdated.collect();
         if outdated.is_empty() {
