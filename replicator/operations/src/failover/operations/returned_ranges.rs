@@ -20,6 +20,7 @@ use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::records::NO_PRODUCER_ID;
 use crate::periodic::Periodic;
+use crate::wait::Wait;
 
 /// By topic: its id, and the range of each partition.
 type Stored = BTreeMap<String, (String, BTreeMap<i32, ReturnedRange>)>;
@@ -34,6 +35,9 @@ const INTERVAL_OF_LARGE_FLOW: Duration = Duration::from_secs(40);
 /// A round reads one partition for at most this long, and the next round continues there.
 const READING_LIMIT: Duration = Duration::from_secs(10);
 const ROUND_LIMIT: Duration = Duration::from_secs(30 * 60);
+/// How long a move waits for the opposite flow to store the position that it has reached.
+const POSITION_WAIT: Duration = Duration::from_secs(2);
+const POSITION_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A probe takes one round trip and the memory of one batch.
 const PROBED_AT_ONCE: usize = 4 * READ_AT_ONCE;
 
@@ -327,6 +331,33 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             watched.insert((id, wanted.generation), steps);
         }
     }
+}
+
+/// A move is about to delete the destination's records below these `ends`. The flow that rests there would take those of them that no
+/// range covers for a loss.
+pub(super) async fn cover(
+    steps: &Steps,
+    copying: &Leg,
+    resting: Direction,
+    ends: &[(Place, i64)],
+) -> Result<(), NotDone> {
+    let has_rested =
+        steps.context.applied_flow(&copying.flow.reversed().id()).is_some() && steps.takes_turns()?;
+    if ends.is_empty() || !has_rested || !copying.flow.has_producer_id() {
+        return Ok(());
+    }
+    let (ends, wait) = (
+        Offsets::from_iter(ends.iter().cloned()),
+        Wait::every(POSITION_POLL_INTERVAL).at_most(POSITION_WAIT),
+    );
+    // A range ends at the stored position at most.
+    let is_behind = |((topic, partition), end): (Place, i64)| {
+        ends.get(&(copying.remote_topic(&topic), partition)) > Some(&end)
+    };
+    while copying.stored_as(|position| position.target_offset).await?.into_iter().any(is_behind)
+        && wait.pause().await
+    {}
+    round(steps, resting).await.map(drop)
 }
 
 /// Returns the number of partitions that have a range.
