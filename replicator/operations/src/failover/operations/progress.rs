@@ -207,7 +207,23 @@ impl Leg {
         // Only unsent records can expire while a flow rests, and the failover has accepted their loss.
         let mark: fn(_) -> _ =
             if reason == StateName::RetentionGap { Loss::accepted } else { std::convert::identity };
-        self.record_losses(reason, ranges.clone(), mark).await?;
+        // A count that is repeated finds the same losses, which somebody may have accepted meanwhile.
+        let since_ms =
+            context.control.newest_placement(&self.flow).map_or(0, |placement| placement.since_ms());
+        let known = context
+            .control
+            .stored_losses(&id)
+            .into_iter()
+            .filter(|one| one.reason == reason.as_str() && one.at_ms >= since_ms);
+        let known = BTreeSet::from_iter(
+            known.map(|one| ((one.name.topic, one.name.partition), one.range.0, one.range.1)),
+        );
+        self.record_losses(
+            reason,
+            ranges.iter().filter(|range| !known.contains(range)).cloned().collect(),
+            mark,
+        )
+        .await?;
         for ((topic, partition), first_offset, last_offset) in
             ranges.into_iter().filter(|range| !listed.contains(range))
         {
