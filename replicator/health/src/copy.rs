@@ -137,6 +137,8 @@ impl Loss {
                 || flow.error.is_some()
                 || flow.runs_elsewhere
                 || facts.is_down(hop.from)
+                // A standby that cannot be written to may have lost what the positions count as copied.
+                || topics().flat_map(|topic| &topic.troubled_partitions).any(|(_, state, _)| state == "unreachable")
                 || !flow.uncopied_topics.is_empty(),
         }
     }

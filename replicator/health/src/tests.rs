@@ -248,6 +248,10 @@ fn a_loss_is_nothing_only_if_that_was_measured() {
             &[|facts| orders(facts).troubled_partitions.push((0, "truncated".into(), String::new()))],
             "an unknown number of records",
         ),
+        (
+            &[|facts| orders(facts).troubled_partitions.push((0, "unreachable".into(), String::new()))],
+            "any records that this daemon has not seen",
+        ),
         (&[fall_behind], "7 records of the last 90 s"),
         (&[fall_behind, lose_east], "about 7 records of the last 90 s, and possibly more"),
         (&[|facts| orders(facts).rpo_seconds = Some(20.0)], "any records of the last 20 s"),
