@@ -1,5 +1,7 @@
 //! The argument FLOW, which can be left out if the replicator has only one flow, not counting its way back.
 
+use strait_health::Code;
+
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
@@ -44,6 +46,30 @@ impl FlowChoice {
                 output::tell(&format!("Clients have moved, so this command uses the flow {flow}."));
             }
             Ok(flow)
+        })
+    }
+
+    /// The same, unless only the opposite flow has an open loss, as the one that a failover has stopped can.
+    pub(super) fn with_losses(&self, daemon: &DaemonArguments) -> Result<&str, Failure> {
+        self.or_else(|| {
+            let health = daemon.health()?;
+            let losing = health
+                .problems()
+                .into_iter()
+                .filter(|one| matches!(one.code, Code::RecordsLost | Code::CopyDiffers));
+            match only(losing.map(|one| &one.flow)) {
+                Ok(flow) if only(health.topic_sets.iter().map(|set| &set.flow)).is_ok() => {
+                    if health
+                        .topic_sets
+                        .iter()
+                        .any(|set| set.flow != flow || set.producers_at.as_ref() != Some(&set.source))
+                    {
+                        output::tell(&format!("These are the losses of the flow {flow}."));
+                    }
+                    Ok(flow)
+                }
+                _ => Ok(self.clone().copying(daemon)?.to_owned()),
+            }
         })
     }
 

@@ -122,7 +122,7 @@ impl Section {
             Self::Partitions => list(List::Partitions(filter())),
             Self::Lag => list(List::Lag(filter())),
             Self::Groups => list(group.clone().map_or(List::Groups, List::Group)),
-            Self::Losses => list(List::Losses),
+            Self::Losses => show::list(daemon, output, flow.clone().with_losses(daemon)?, &List::Losses),
             Self::TopicConfigs => list(List::TopicConfigs),
             Self::Acls => list(List::Acls),
             Self::ClientQuotas => list(List::ClientQuotas),
