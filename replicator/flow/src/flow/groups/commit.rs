@@ -32,7 +32,7 @@ impl GroupTask {
             self.context.status.active_flows().iter().any(|other| !other.paused && other.id() == opposite);
         let outcome = |group: &TranslatedGroup| {
             let nothing = TargetGroup::Idle { committed: BTreeMap::new() };
-            let target = targets.remove(&group.id).unwrap_or(nothing);
+            let (target, offsets) = targets.remove(&group.id).unwrap_or((nothing, CommittedOffsets::new()));
             let committed =
                 if let TargetGroup::Idle { committed } = &target { Some(committed) } else { None };
             let wanted =
@@ -48,6 +48,10 @@ impl GroupTask {
                     (&**remote, places)
                 });
             let mut outcome = sync_group(wanted, &target);
+            // In a two-way pair, either side may have the newer text.
+            if !is_two_way {
+                follow_metadata(&mut outcome, group, &offsets);
+            }
             let shared =
                 group.topics.iter().find_map(|(remote, topic)| Some((remote, topic.other_source.as_ref()?)));
             if let Some((remote, flow)) = shared.filter(|_| outcome.state == GroupState::NoMapping) {
@@ -65,7 +69,7 @@ impl GroupTask {
         &self,
         groups: &[TranslatedGroup],
         listed: &BTreeMap<String, GroupListing>,
-    ) -> Result<BTreeMap<String, TargetGroup>, SyncError> {
+    ) -> Result<BTreeMap<String, (TargetGroup, CommittedOffsets)>, SyncError> {
         let ids: Vec<String> = groups.iter().map(|group| group.id.clone()).collect();
         let unstated: Vec<String> = ids
             .iter()
@@ -81,7 +85,7 @@ impl GroupTask {
         let groups = committed.into_iter().map(|(id, committed)| {
             let group = listed.get(&id);
             let state = described.get(&id).or(group.map(|group| &group.state));
-            let target = match (group, state, committed) {
+            let target = match (group, state, &committed) {
                 (Some(group), _, _) if !group.is_of_consumers() => {
                     TargetGroup::OtherProtocol { protocol_type: group.protocol_type.clone() }
                 }
@@ -91,7 +95,7 @@ impl GroupTask {
                 (_, _, Ok(committed)) => TargetGroup::Idle { committed: offsets_of(committed) },
                 (_, _, Err(error)) => TargetGroup::Unknown { reason: format!("target: {error}") },
             };
-            (id, target)
+            (id, (target, committed.unwrap_or_default()))
         });
         Ok(groups.collect())
     }
@@ -143,10 +147,27 @@ impl GroupTask {
     }
 }
 
-fn offsets_of(committed: CommittedOffsets) -> ByPartition<i64> {
-    let topics = committed.into_iter().map(|(topic, partitions)| {
-        let partitions = partitions.into_iter().map(|(partition, committed)| (partition, committed.offset));
-        (topic, partitions.collect())
+/// Commits an offset again if the target has it with other metadata, in which Kafka Streams keeps its stream time.
+fn follow_metadata(outcome: &mut GroupOutcome, group: &TranslatedGroup, at_target: &CommittedOffsets) {
+    for (topic, partitions) in &mut outcome.partitions {
+        let Some((here, there)) = group.topics.get(topic.as_str()).zip(at_target.get(topic)) else {
+            continue;
+        };
+        for (partition, sync) in partitions.iter_mut().filter(|(_, sync)| **sync == PartitionSync::Synced) {
+            if let Some((place, committed)) = here.partitions.get(partition).zip(there.get(partition))
+                && place.translated.exact().is_some()
+                && place.metadata != committed.metadata
+            {
+                *sync = PartitionSync::Commit { offset: committed.offset };
+            }
+        }
+    }
+}
+
+fn offsets_of(committed: &CommittedOffsets) -> ByPartition<i64> {
+    let topics = committed.iter().map(|(topic, partitions)| {
+        let partitions = partitions.iter().map(|(partition, committed)| (*partition, committed.offset));
+        (topic.clone(), partitions.collect())
     });
     topics.collect()
 }

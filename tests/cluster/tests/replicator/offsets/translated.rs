@@ -200,6 +200,14 @@ impl Both {
             assert_eq!(index_of(&self.target, found.offset), place(number), "{name}: {found:?}");
             assert_eq!(found.metadata, format!("of {name}"));
         }
+        // The text follows even if the offset stays.
+        let committed =
+            CommittedOffset { offset: self.source[0].0, leader_epoch: -1, metadata: "later".to_owned() };
+        let offsets = CommittedOffsets::from([(TOPIC.to_owned(), [(0, committed)].into_iter().collect())]);
+        many::commit(&bridge.east, &[(names[0].clone(), offsets)].into()).expect("committed");
+        run(strait, &["tools", "group", "sync", FLOW, &names[0], "--output=json"]);
+        let committed = many::committed(&bridge.west, &names[..1]).expect("asked");
+        assert_eq!(committed[&names[0]][REMOTE][&0].metadata, "later");
     }
 
     fn outputs(&self, strait: &Strait) {
