@@ -1,5 +1,10 @@
 //! What applications need to log in and to work: ACLs of every resource, SCRAM users and quotas.
 
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use strait_replicator_core::acl_plan::{Permission, TopicAcl};
+
 use super::{Difference, Kind, State, because};
 use crate::permissions::{Login, MissingAcl, Right};
 use crate::readiness::facts::{Facts, SyncState, SyncedFacts, Unsynced, WhyUnsynced};
@@ -36,6 +41,8 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
         ))
         .with_values(ABSENT, Some(PRESENT))
     }));
+    found.extend(access.topic_acls_only_at_target.iter().map(|acl| surplus_acl(facts, acl)));
+    found.extend(uncopied_quotas(facts));
     match &access.logins {
         Ok([at_active, at_standby]) => {
             found.extend(at_active.difference(at_standby).map(|login| missing_login(facts, login)));
@@ -51,7 +58,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     }
     for synced in &facts.synced {
         found.extend(not_compared(synced));
-        found.extend(synced.differing.iter().map(|one| unsynced(facts, synced, one)));
+        found.extend(synced.differing.iter().map(|one| unsynced(facts, (synced.kind, synced.command), one)));
     }
 }
 
@@ -73,6 +80,56 @@ fn needed_acl(facts: &Facts, acl: &MissingAcl) -> Difference {
         false => difference(State::UntilMove, "does not yet allow"),
     };
     missing.with_values(Some(PRESENT), ABSENT)
+}
+
+/// The standby may have readers of its own, so only a DENY is worth a warning.
+fn surplus_acl(
+    facts: &Facts,
+    TopicAcl { topics, principal, host, operation, permission }: &TopicAcl,
+) -> Difference {
+    let (active, standby, operation) = (&facts.source.alias, &facts.target.alias, operation.to_string());
+    let resource = format!("topic{}:{}", if topics.prefix().is_some() { "-prefix" } else { "" }, topics.name);
+    let (word, state, fix) = match permission {
+        Permission::Allow => ("ALLOW", State::LeftOut, String::new()),
+        Permission::Deny => {
+            ("DENY", State::Warning, format!("remove it at {standby} if that principal is to move there"))
+        }
+    };
+    let found = format!(
+        "{standby} has the ACL {word} {operation} on {resource} for {principal} from {host}, but {active} does not"
+    );
+    Difference::new(Kind::Acl, &[&resource, principal, &operation, word, host], state, found)
+        .with_fix(fix)
+        .with_values(ABSENT, Some(PRESENT))
+}
+
+/// The sync of quotas reports on those that it copies, and leaves alone what only the standby has.
+fn uncopied_quotas(facts: &Facts) -> Vec<Difference> {
+    let Some([at_active, at_standby]) = &facts.unsynced.quotas else { return Vec::new() };
+    let is_off = facts.synced.iter().any(|one| one.kind == Kind::Quota && one.state == SyncState::Off);
+    let quotas = BTreeSet::from_iter(at_active.keys().chain(at_standby.keys())).into_iter();
+    let differing = quotas.filter_map(|quota| {
+        let [active, standby] = [at_active, at_standby].map(|side| side.get(quota).map(f64::to_string));
+        let (name_parts, what) =
+            quota_names(quota.entity.user.as_ref(), quota.entity.client_id.as_ref(), &quota.key);
+        let one =
+            Unsynced { name_parts, what, active, standby, why: WhyUnsynced::LeftOut, reason: String::new() };
+        (one.active != one.standby && (is_off || one.active.is_none()))
+            .then(|| unsynced(facts, (Kind::Quota, ""), &one))
+    });
+    differing.collect()
+}
+
+/// The parts of the name of a quota's difference, and the words for that quota.
+pub fn quota_names<Name: Display>(
+    user: Option<Name>,
+    client_id: Option<Name>,
+    key: &str,
+) -> (Vec<String>, String) {
+    let parts = [("user", user), ("client-id", client_id)].into_iter();
+    let entity = Vec::from_iter(parts.filter_map(|(kind, name)| Some(format!("{kind}={}", name?))));
+    let what = format!("the quota {key} of {}", entity.join(" and "));
+    (entity.into_iter().chain([key.to_owned()]).collect(), what)
 }
 
 fn mechanism_name(code: i8) -> &'static str {
@@ -116,7 +173,8 @@ fn not_compared(SyncedFacts { kind, name, key, state, differing, .. }: &SyncedFa
     })
 }
 
-fn unsynced(facts: &Facts, synced: &SyncedFacts, one: &Unsynced) -> Difference {
+/// `command` lists what the sync of this kind has done.
+fn unsynced(facts: &Facts, (kind, command): (Kind, &str), one: &Unsynced) -> Difference {
     let (active, standby, what) = (&facts.source.alias, &facts.target.alias, &one.what);
     let found = match (&one.active, &one.standby) {
         (Some(here), Some(there)) => format!("{what} is {there} at {standby}, but {here} at {active}"),
@@ -127,15 +185,16 @@ fn unsynced(facts: &Facts, synced: &SyncedFacts, one: &Unsynced) -> Difference {
         WhyUnsynced::AllowsWrites if !matches!(facts.reverse.way_back, WayBack::TwoWay) => State::UntilMove,
         WhyUnsynced::AllowsWrites | WhyUnsynced::LeftOut => State::LeftOut,
         // The configs that decide what a topic accepts and keeps are compared by their values.
-        WhyUnsynced::Failed if synced.kind == Kind::Config => State::Warning,
+        WhyUnsynced::Failed if kind == Kind::Config => State::Warning,
         WhyUnsynced::Failed => State::Blocking,
     };
     let parts = Vec::from_iter(one.name_parts.iter().map(String::as_str));
-    let difference = Difference::new(synced.kind, &parts, state, format!("{found}{}", because(&one.reason)))
+    let difference = Difference::new(kind, &parts, state, format!("{found}{}", because(&one.reason)))
         .with_values(one.active.as_ref(), one.standby.as_ref());
     match one.why {
         WhyUnsynced::AllowsWrites | WhyUnsynced::LeftOut => difference,
-        WhyUnsynced::Failed => difference
-            .with_fix(format!("`strait status {} {}` shows the reason for each", facts.flow, synced.command)),
+        WhyUnsynced::Failed => {
+            difference.with_fix(format!("`strait status {} {command}` shows the reason for each", facts.flow))
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The offsets of groups, as the flow's sync has compared them by the offset map.
+//! The offsets of groups, as the flow's sync has compared them by the offset map, and those that only the standby has.
 
 use strait_replicator_core::group::GroupState;
 
@@ -11,11 +11,28 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
         let text = "offsets of groups are not copied, because sync_group_offsets is off".to_owned();
         return found.push(Difference::new(Kind::Group, &["*"], State::LeftOut, text));
     }
+    only_at_standby(facts, found);
     if facts.is_synced_elsewhere {
         return found.push(Difference::synced_elsewhere(Kind::Group, "the groups"));
     }
     found.extend(outdated(facts));
     found.extend(known.groups.iter().filter_map(|group| of_group(group, flow)));
+}
+
+/// The sync deletes no offset, because such a group may work at the standby.
+fn only_at_standby(facts: &Facts, found: &mut Vec<Difference>) {
+    let (active, standby) = (&facts.source.alias, &facts.target.alias);
+    match &facts.unsynced.groups {
+        Ok([at_active, at_standby]) => found.extend(at_standby.difference(at_active).map(|(id, topic)| {
+            let text = format!("group {id} has offsets in {topic} at {standby}, but not at {active}");
+            Difference::new(Kind::Group, &[id, topic], State::LeftOut, text)
+                .with_values(None::<&str>, Some("offsets"))
+        })),
+        Err(reason) => {
+            let what = format!("whether {standby} has groups that {active} lacks is");
+            found.push(Difference::unknown(Kind::Group, &["standby"], &what, reason));
+        }
+    }
 }
 
 /// Says why the last sync does not show the present.

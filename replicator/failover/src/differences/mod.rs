@@ -25,7 +25,7 @@ use utoipa::ToSchema;
 
 use crate::readiness::Check;
 use crate::readiness::facts::Facts;
-pub use access::PRESENT;
+pub use access::{PRESENT, quota_names};
 pub use configs::{COMPARED_CONFIGS, ConfigPair, ConfigPolicy};
 
 /// A stored or served list has at most so many differences in each state.
@@ -87,7 +87,7 @@ impl Kind {
 pub enum State {
     /// The flow is not protected, and a planned move is refused.
     Blocking,
-    /// The standby keeps records for a shorter time. A planned move is refused, even with `force`.
+    /// The same, even with `force`, because the standby keeps records for a shorter time.
     BlocksMove,
     /// Only a person can remove it, but it holds nothing up.
     Warning,
@@ -99,7 +99,7 @@ pub enum State {
     UntilMove,
     /// The running flow removes it.
     Lag,
-    /// The flow's settings leave it out.
+    /// The flow leaves it out, by its settings or because it never removes what others have put at the standby.
     LeftOut,
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use strait_replicator_core::acl_plan::Operation;
+use strait_replicator_core::acl_plan::{Operation, Permission, TopicAcl, TopicPattern};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::principal_plan::{ClientQuota, QuotaEntity};
 use strait_replicator_core::topic_plan::ConfigOrigin;
 
 use super::State::*;
@@ -94,6 +95,20 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
     ("group/billing", Lag, false, "ahead of the copy", |facts| facts.groups.groups = vec![group(GroupState::NotYetCopied)]),
     ("group/billing", Blocking, true, "has no offset", |facts| facts.groups.groups = vec![group(GroupState::NoMapping)]),
     ("group/billing", Blocking, false, "can't be synced", |facts| facts.groups.groups = vec![group(GroupState::Failed)]),
+    ("group/billing/orders", LeftOut, false, "at west, but not at east", |facts| {
+        facts.unsynced.groups = Ok([BTreeSet::new(), [("billing".to_owned(), "orders".to_owned())].into()]);
+    }),
+    ("unknown/group/standby", Unknown, false, "denied", |facts| facts.unsynced.groups = Err("denied".to_owned())),
+    ("quota/user=shop/request_percentage", LeftOut, false, "west has the quota", |facts| {
+        let entity = QuotaEntity::of_parts([("user", Some("shop"))]).expect("a user");
+        let quota = ClientQuota { entity, key: "request_percentage".to_owned() };
+        facts.unsynced.quotas = Some([[].into(), [(quota, 5.0)].into()]);
+    }),
+    ("acl/topic:east.orders/User:app/READ/DENY/*", Warning, true, "but east does not", |facts| {
+        let (topics, principal, host) = (TopicPattern::literal("east.orders"), "User:app".to_owned(), "*".to_owned());
+        let denial = TopicAcl { topics, principal, host, operation: Operation::READ, permission: Permission::Deny };
+        facts.access.topic_acls_only_at_target.push(denial);
+    }),
     ("group/*", LeftOut, false, "is off", |facts| facts.groups.is_synced = false),
     ("unknown/group", Blocking, false, "1 min 0 s ago", |facts| facts.groups.synced_at_ms = facts.now_ms - 60_000),
     ("acl/group:billing/User:app/READ", UntilMove, false, "not yet", |facts| facts.access.missing_acls = Some(Ok(vec![missing_acl()]))),
@@ -133,7 +148,7 @@ fn each_difference_has_its_name_and_state() {
         assert_eq!((found.name.as_str(), found.state), (*name, *state), "{found:?}");
         assert_eq!(found.obstacle_to_acceptance().is_none(), *is_acceptable, "{found:?}");
         assert!(found.found.contains(words), "`{words}` in {found:?}");
-        assert_eq!(readiness.is_ready, *state != Blocking, "{found:?}");
+        assert_eq!(readiness.is_ready, *state > BlocksMove, "{found:?}");
         assert!(*state > Warning || !found.fix.is_empty(), "{found:?}");
     }
 }
@@ -154,7 +169,7 @@ fn an_acceptance_holds_only_for_what_can_be_accepted() {
         let expected = if *is_acceptable { Accepted } else { *state };
         assert_eq!(
             (readiness.differences[0].state, readiness.is_ready),
-            (expected, expected != Blocking),
+            (expected, expected > BlocksMove),
             "{name}"
         );
     }

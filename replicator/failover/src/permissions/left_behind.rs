@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use strait_replicator_core::acl_plan::{
-    ByPattern, EVERYBODY, Operation, PatternType, Permission, TopicPattern,
+    ByPattern, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern,
 };
 
 use super::applications::{ApplicationAcl, Applications, ClusterAcls, ResourceKind};
@@ -88,6 +88,33 @@ fn rights_only_at(giving: &ClusterAcls, other: &ClusterAcls, principals: &BTreeS
         .collect()
 }
 
+/// The ACLs that apply to copies at the `standby`, although none of their kind applies to an original at the `active` side. `names` has
+/// each original with its copy. The ACLs with which Strait closes a standby do not count.
+pub fn topic_acls_only_at<'a>(
+    standby: &ClusterAcls,
+    active: &ClusterAcls,
+    names: impl Iterator<Item = (&'a str, String)>,
+) -> Vec<TopicAcl> {
+    let [of_copies, of_originals] =
+        [standby, active].map(|side| ByPattern::new(&side.of_topics, |acl| &acl.topics));
+    let is_closing = |acl: &TopicAcl| {
+        acl.is_placeholder() || (acl.permission, acl.operation) == (Permission::Deny, Operation::WRITE)
+    };
+    let mut found = BTreeSet::new();
+    for (topic, remote) in names {
+        // The sync narrows an ACL that the standby would read differently, so hosts and the operations of a DENY do not count.
+        let has_counterpart = |acl: &TopicAcl| {
+            of_originals.matching(topic).any(|other| {
+                other.permission == acl.permission
+                    && [&acl.principal, EVERYBODY].contains(&other.principal.as_str())
+                    && (acl.permission == Permission::Deny || other.operation.grants(acl.operation))
+            })
+        };
+        found.extend(of_copies.matching(&remote).filter(|acl| !is_closing(acl) && !has_counterpart(acl)));
+    }
+    found.into_iter().cloned().collect()
+}
+
 impl Applications<'_> {
     /// Their rights on the cluster, and those on groups and transactional ids that no move grants, that the target lacks.
     pub fn rights_left_behind(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<Right> {
@@ -120,7 +147,7 @@ impl Applications<'_> {
 
 #[cfg(test)]
 mod tests {
-    use strait_replicator_core::acl_plan::{ANY_HOST, TopicAcl, TopicPattern};
+    use strait_replicator_core::acl_plan::ANY_HOST;
     use strait_replicator_core::selection::TopicFilter;
 
     use super::*;
@@ -186,5 +213,30 @@ mod tests {
         let all = BTreeSet::from(["app", "broker", "strait"].map(|name| (name.to_owned(), 2)));
         let logins = ask(|applications| applications.logins(&acls(&[], CREATE, DESCRIBE), all));
         assert_eq!(logins, BTreeSet::from([("app".to_owned(), 2)]));
+    }
+
+    #[test]
+    fn an_acl_of_a_copy_needs_a_counterpart_at_its_original() {
+        use Permission::{Allow, Deny};
+        let acl = |topic: &str, principal: &str, operation, permission| TopicAcl {
+            topics: TopicPattern::literal(topic),
+            principal: format!("User:{principal}"),
+            host: ANY_HOST.to_owned(),
+            operation,
+            permission,
+        };
+        let side = |acl| ClusterAcls { of_topics: [acl].into(), ..ClusterAcls::default() };
+        let active = side(acl("orders", "shop", Operation::ALL, Allow));
+        for (at_standby, is_listed) in [
+            (acl("east.orders", "shop", Operation::READ, Allow), false),
+            (acl("east.orders", "shop", Operation::WRITE, Deny), false),
+            (acl("east.orders", "shop", Operation::READ, Deny), true),
+            (acl("*", "former", Operation::READ, Allow), true),
+            (acl("local", "former", Operation::READ, Allow), false),
+        ] {
+            let names = [("orders", "east.orders".to_owned())].into_iter();
+            let found = topic_acls_only_at(&side(at_standby.clone()), &active, names);
+            assert_eq!(found, Vec::from_iter(is_listed.then_some(at_standby)));
+        }
     }
 }

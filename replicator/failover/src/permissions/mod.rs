@@ -18,7 +18,7 @@ use strait_replicator_core::acl_plan::{
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
-pub use left_behind::{Login, Right};
+pub use left_behind::{Login, Right, topic_acls_only_at};
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

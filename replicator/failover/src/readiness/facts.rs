@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strait_replicator_core::acl_plan::TopicAcl;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::principal_plan::ClientQuota;
 use strait_replicator_core::selection::IdlePattern;
 use strait_replicator_core::topic_plan::ConfigEntry;
 
@@ -35,6 +37,7 @@ pub struct Facts {
     pub not_copied: Vec<UncopiedTopic>,
     /// The partitions in which the source has deleted records, in the order of their topics.
     pub log_starts: Known<Vec<LogStart>>,
+    pub unsynced: UnsyncedFacts,
     /// By the name of the difference.
     pub acceptances: BTreeMap<String, Acceptance>,
     /// Which of the topics that the flow asks for the source has.
@@ -94,6 +97,25 @@ pub struct LogStart {
     pub of_standby: Option<i64>,
     /// The flow deletes at the target what the source has deleted.
     pub is_followed: bool,
+}
+
+/// The id of a group, and a copied topic in which it has an offset, by its name at the source.
+pub type GroupTopics = BTreeSet<(String, String)>;
+pub type Quotas = BTreeMap<ClientQuota, f64>;
+
+/// What the source and the target hold, for the comparisons that no sync makes.
+#[derive(Clone, Debug)]
+pub struct UnsyncedFacts {
+    /// Only the groups that the target has.
+    pub groups: Known<[GroupTopics; 2]>,
+    /// `None` if they were not read. The state of their sync says that they are left out or unknown.
+    pub quotas: Option<[Quotas; 2]>,
+}
+
+impl Default for UnsyncedFacts {
+    fn default() -> Self {
+        Self { groups: Ok(Default::default()), quotas: None }
+    }
 }
 
 /// What would keep the clients of a gateway from continuing at the target.
@@ -169,7 +191,9 @@ pub struct AccessFacts {
     pub rights_left_behind: Vec<Right>,
     /// Their rights on the cluster, on groups and on transactional ids that only the target gives them.
     pub rights_only_at_target: Vec<Right>,
-    /// The logins of applications at the source and at the target. Both are empty if the flow syncs users.
+    /// The ACLs of remote topics that the source has no counterpart for, whoever their principal is.
+    pub topic_acls_only_at_target: Vec<TopicAcl>,
+    /// The logins of applications at the source and at the target. The first lacks those that the flow has yet to sync.
     pub logins: Known<[BTreeSet<Login>; 2]>,
     /// The topics that have no ACL at the source, and whose copies a placeholder keeps closed.
     pub closed_copies: Vec<String>,

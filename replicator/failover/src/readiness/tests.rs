@@ -85,6 +85,7 @@ pub(crate) fn well() -> Facts {
         not_copied: Vec::new(),
         config_policy: ConfigPolicy { is_synced: true, ..ConfigPolicy::default() },
         log_starts: Ok(Vec::new()),
+        unsynced: Default::default(),
         acceptances: Default::default(),
         selection: Ok(SelectionFacts { has_topics: true, ..SelectionFacts::default() }),
         schemas: None,
@@ -96,6 +97,7 @@ pub(crate) fn well() -> Facts {
             missing_acls: Some(Ok(Vec::new())),
             rights_left_behind: Vec::new(),
             rights_only_at_target: Vec::new(),
+            topic_acls_only_at_target: Vec::new(),
             logins: Ok(Default::default()),
             cannot_alter_acls: Vec::new(),
         },
@@ -309,7 +311,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             let partitions = &mut remote(facts).partitions;
             partitions.push(TargetPartition { partition: 1, ..partitions[0] });
         }),
-        (Check::RemoteTopics, Warning, "retention.ms=999 at west", "--set retention.ms=1000", |facts| {
+        (Check::RemoteTopics, Failure, "retention.ms=999 at west", "--set retention.ms=1000", |facts| {
             set_config(&mut remote(facts).configs, "retention.ms", "999");
         }),
         (

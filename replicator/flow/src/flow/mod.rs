@@ -82,6 +82,7 @@ pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
 pub use planner::{Listings, config_entry, lacks_latest_ends};
+pub use principals::client_quotas;
 pub use provenance::WritersBeside;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;

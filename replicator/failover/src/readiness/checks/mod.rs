@@ -67,8 +67,8 @@ impl Findings {
     fn show(&mut self, difference: &Difference) {
         let Difference { found, fix, accept_with, .. } = difference;
         let level = match difference.state {
-            State::Blocking => Level::Failure,
-            State::BlocksMove | State::Warning | State::Unknown => Level::Warning,
+            State::Blocking | State::BlocksMove => Level::Failure,
+            State::Warning | State::Unknown => Level::Warning,
             State::Accepted | State::UntilMove | State::Lag | State::LeftOut => return,
         };
         let fix = match accept_with.as_ref().filter(|_| level == Level::Failure) {

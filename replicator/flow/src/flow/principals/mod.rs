@@ -28,6 +28,7 @@ use crate::configuration::Flow;
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{DaemonStatus, FlowStatus, PrincipalRow, PrincipalsStatus};
 use quotas::Quotas;
+pub use quotas::client_quotas;
 use users::Users;
 
 /// What the flow made at the target, with the cluster where each was set by a person, as the state topic has it.

@@ -50,12 +50,7 @@ impl Kind for Quotas {
     }
 
     async fn read(cluster: &Cluster) -> Result<BTreeMap<ClientQuota, f64>, ClientError> {
-        let quotas = cluster.describe_client_quotas().await?.into_iter().filter_map(|quota| {
-            let parts = quota.entity.iter().map(|(kind, name)| (kind.as_str(), name.as_deref()));
-            let entity = QuotaEntity::of_parts(parts)?;
-            Some((ClientQuota { entity, key: quota.key }, quota.value))
-        });
-        Ok(quotas.collect())
+        client_quotas(cluster).await
     }
 
     async fn write(&self, target: &Cluster, changes: &[(ClientQuota, f64)]) -> Result<Results, ClientError> {
@@ -65,6 +60,16 @@ impl Kind for Quotas {
     async fn remove(&self, target: &Cluster, names: &[ClientQuota]) -> Result<Results, ClientError> {
         alter(target, names.iter().map(|quota| change(quota, None)).collect()).await
     }
+}
+
+/// The quotas of users and client ids that a cluster has.
+pub async fn client_quotas(cluster: &Cluster) -> Result<BTreeMap<ClientQuota, f64>, ClientError> {
+    let quotas = cluster.describe_client_quotas().await?.into_iter().filter_map(|quota| {
+        let parts = quota.entity.iter().map(|(kind, name)| (kind.as_str(), name.as_deref()));
+        let entity = QuotaEntity::of_parts(parts)?;
+        Some((ClientQuota { entity, key: quota.key }, quota.value))
+    });
+    Ok(quotas.collect())
 }
 
 async fn alter(target: &Cluster, changes: Vec<ClientQuotaChange>) -> Result<Results, ClientError> {

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use strait_client::Cluster;
-use strait_failover::permissions::{Applications, Closing, ClusterAcls, Login, writable_names};
+use strait_failover::permissions::{
+    Applications, Closing, ClusterAcls, Login, topic_acls_only_at, writable_names,
+};
 use strait_failover::readiness::facts::{AccessFacts, Known};
 use strait_replicator_core::acl_plan::{ByPattern, TopicAcl, TopicPattern};
 use strait_replicator_core::selection::TopicFilter;
@@ -79,6 +81,7 @@ impl AccessChecker {
         let applications =
             groups.as_ref().map(|groups| Applications { topics, groups, own_principal: own.as_deref() });
         let (mut rights_left_behind, mut rights_only_at_target) = (Vec::new(), Vec::new());
+        let mut topic_acls_only_at_target = Vec::new();
         let mut logins_of_both = Ok(Default::default());
         // Strait may log in at the target as a user whose ACLs were copied from there.
         let own_at_target = configured.clusters.get(&flow.target).and_then(|cluster| cluster.own_principal());
@@ -87,9 +90,15 @@ impl AccessChecker {
                 rights_left_behind = applications.rights_left_behind(source, target);
                 rights_only_at_target = applications.rights_only_at_target(source, target);
                 rights_only_at_target.retain(|right| Some(&right.principal) != own_at_target.as_ref());
+                if let Ok(policy) = flow.policy() {
+                    let names = topics
+                        .iter()
+                        .map(|topic| (*topic, policy.remote_topic(flow.name_of_source(), topic)));
+                    topic_acls_only_at_target = topic_acls_only_at(target, source, names);
+                    topic_acls_only_at_target.retain(|acl| Some(&acl.principal) != own_at_target.as_ref());
+                }
             }
-            // The sync of users has a check of its own.
-            if !flow.sync_scram_users && !applications.principals(source).is_empty() {
+            if !applications.principals(source).is_empty() {
                 let (at_source, at_target) =
                     tokio::join!(clusters.ask(&flow.source, logins), clusters.ask(&flow.target, logins));
                 let at_source = match at_source {
@@ -100,6 +109,10 @@ impl AccessChecker {
                     let mut both = [at_source, at_target?].map(|all| applications.logins(source, all));
                     let is_own = |(name, _): &Login| own_at_target == Some(format!("User:{name}"));
                     both.iter_mut().for_each(|logins| logins.retain(|login| !is_own(login)));
+                    // The sync of users says itself which ones the target lacks.
+                    if flow.sync_scram_users {
+                        both[0] = &both[0] & &both[1];
+                    }
                     Ok(both)
                 });
             }
@@ -121,6 +134,7 @@ impl AccessChecker {
             missing_acls,
             rights_left_behind,
             rights_only_at_target,
+            topic_acls_only_at_target,
             logins: logins_of_both,
             closed_copies,
             hidden_topics,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use strait_failover::readiness::facts::UnsyncedFacts;
 use strait_failover::readiness::facts::{
     ClusterFacts, CopyFacts, Facts, Known, Outage, SelectionFacts, SourceTopic,
 };
@@ -21,7 +22,7 @@ use super::open_transactions::OpenTransactions;
 use super::selection::{self, CompiledSelection};
 use super::{
     Evaluations, acceptances, brokers, gateway, history, log_starts, reverse, schemas, stranded, synced,
-    topics, worker_reports,
+    topics, unsynced, worker_reports,
 };
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
@@ -35,7 +36,7 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Occasion {
     Periodic,
-    /// Somebody waits for the result, which also compares the starts of the logs.
+    /// Somebody waits for the result, which also compares the starts of the logs, and what no sync compares.
     Request,
 }
 
@@ -104,7 +105,14 @@ impl Looker {
             let remote = compared.map(|one| ((one.topic.clone(), one.partition), one.remote_topic.clone()));
             Box::pin(log_starts::look(context, clusters, flow, remote.collect())).await
         };
+        let unsynced = async {
+            match occasion == Occasion::Periodic || status.is_resting() || context.is_away(source) {
+                true => UnsyncedFacts::default(),
+                false => Box::pin(unsynced::look(clusters, flow, &returning)).await,
+            }
+        };
         let (
+            unsynced,
             log_starts,
             source_topics,
             target_topics,
@@ -116,6 +124,7 @@ impl Looker {
             selection,
             access,
         ) = tokio::join!(
+            unsynced,
             log_starts,
             clusters.ask(source, |cluster| topics::of_source(cluster, &copied)),
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
@@ -184,6 +193,7 @@ impl Looker {
             config_policy: topics::config_policy(context, flow),
             not_copied: selection::uncopied(rules, &configured, flow, &status),
             log_starts,
+            unsynced,
             acceptances: acceptances::stored(context, id),
             groups: groups_facts(&status, flow, self.changelogs.clone(), &mut self.rates),
             synced: synced::facts(&status),

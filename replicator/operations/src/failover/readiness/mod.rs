@@ -12,6 +12,8 @@ mod copied;
 mod synced;
 // Where the logs start.
 mod log_starts;
+// Groups and quotas that no sync compares.
+mod unsynced;
 // Differences that a person has accepted.
 mod acceptances;
 // Topics of both sides, with their replicas and configs.

@@ -1,6 +1,6 @@
 //! What the flow's syncs of topic ACLs, quotas, users and configs have not made equal.
 
-use strait_failover::differences::{COMPARED_CONFIGS, Kind, PRESENT};
+use strait_failover::differences::{COMPARED_CONFIGS, Kind, PRESENT, quota_names};
 use strait_failover::readiness::facts::{SyncState, SyncedFacts, Unsynced, WhyUnsynced};
 use strait_replicator_flow::status::{
     AclRuleState, AclStatus, AclsState, ConfigState, ConfigStatus, FlowStatus, PrincipalRow, PrincipalState,
@@ -108,12 +108,9 @@ fn principals(kind: Kind, [name, key, command]: [&'static str; 3], status: &Prin
 fn principal(PrincipalStatus { row, state, reason }: &PrincipalStatus) -> Unsynced {
     let (name_parts, what, [active, standby]) = match row {
         PrincipalRow::Quota { user, client_id, key, value, target_value } => {
-            let parts = [("user", user), ("client-id", client_id)].into_iter();
-            let entity =
-                Vec::from_iter(parts.filter_map(|(kind, name)| Some(format!("{kind}={}", name.as_ref()?))));
-            let what = format!("the quota {key} of {}", entity.join(" and "));
+            let (name_parts, what) = quota_names(user.as_ref(), client_id.as_ref(), key);
             let values = [value, target_value].map(|value| value.map(|value| value.to_string()));
-            (entity.into_iter().chain([key.clone()]).collect(), what, values)
+            (name_parts, what, values)
         }
         PrincipalRow::User { user, mechanism, iterations, target_iterations } => {
             let values = [iterations, target_iterations]
