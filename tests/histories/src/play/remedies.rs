@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use strait_client::TopicConfigChange;
 use strait_client::{Cluster, NewPartitions, TopicPartition};
 use strait_wire::message::describe_producers::{DescribeProducersRequest, TopicRequest};
 use strait_wire::message::write_txn_markers::{
@@ -74,6 +75,7 @@ impl Remedies {
             || !applications.are_at_work() && self.abort_hanging_transaction(stage).await?
             || self.follow_advice(stage).await
             || self.add_partitions(stage).await?
+            || self.lengthen_retention(stage).await?
             || self.fail_over_stranded_topics(stage, applications).await?
             || self.run_operation(stage, applications).await?
             || self.fail_back(stage, applications).await?
@@ -215,6 +217,31 @@ impl Remedies {
         update(stage, flow, &settings).await;
         stage.note(Circumstance::Edit);
         true
+    }
+
+    /// Gives a standby the value that a failed check names.
+    async fn lengthen_retention(&mut self, stage: &mut Stage) -> Result<bool> {
+        let readiness = stage.facts().status.readiness.clone();
+        for (_, flow, readiness) in readiness {
+            for check in readiness.checks.iter().filter(|check| check.level == "failure") {
+                let words = quoted_command(&check.fix, "strait tools topic alter ").unwrap_or_default();
+                if let [topic, "--set", setting, ..] = words[..]
+                    && let Some((key, value)) = setting.split_once('=')
+                    && let Some(admin) = stage.world.admin(flow.target).cloned()
+                    && self.attempt(format!("{} {topic} {setting}", flow.target)) == Some(false)
+                {
+                    stage.tell(format_args!(
+                        "$ strait tools topic alter {topic} --set {setting}   # at {}",
+                        flow.target
+                    ));
+                    let set = [(key.to_owned(), value.to_owned())].into();
+                    let change = TopicConfigChange { topic: topic.to_owned(), set, delete: Vec::new() };
+                    admin.incremental_alter_configs(&[change], false).await?;
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     async fn add_partitions(&mut self, stage: &mut Stage) -> Result<bool> {
