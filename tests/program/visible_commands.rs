@@ -28,7 +28,7 @@ fn the_help_is_short() {
         let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
         lines.map_while(|line| line.split_whitespace().next()).filter(|name| *name != "help").count()
     };
-    assert_eq!(["", "flow", "failover", "repair", "config"].map(listed), [14, 8, 6, 5, 7]);
+    assert_eq!(["", "flow", "failover", "repair", "config"].map(listed), [14, 8, 6, 6, 7]);
 }
 
 #[test]
@@ -49,6 +49,7 @@ fn a_command_finds_the_only_flow_and_its_route() {
         ("flow pause --topic orders --partition 1", "POST", "/topics/orders/pause"),
         ("flow resume --topic orders", "POST", "/topics/orders/resume"),
         ("repair reset orders --to-latest --yes", "POST", "/topics/orders/reset"),
+        ("repair restore orders --yes", "POST", "/topics/orders/restore"),
         ("repair prune a b --yes", "POST", "/topics/b/prune"),
         ("failover drill", "POST", "/drills"),
         ("failover drill isolate", "POST", "/drills"),

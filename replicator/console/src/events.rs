@@ -108,6 +108,7 @@ fn deed(method: &str, path: &str) -> Option<String> {
                 "remove" => "removed",
                 "limit" => "changed the rate limit of",
                 "recopy" => "started a new copy of",
+                "restore" => "restored the history of",
                 "prune" => "deleted the copy of",
                 _ => return None,
             };

@@ -93,7 +93,7 @@ fn known(state: &str) -> Known {
         "recreated" => (
             Tone::Bad,
             "The source topic was deleted and created again.",
-            "See the losses. Set on_recreated to continue to accept them.",
+            "Restore the old topic's history to the source, or recopy the topic.",
         ),
         "truncated" => (
             Tone::Bad,

@@ -28,7 +28,7 @@ pub(crate) fn content(
     let listed = Listed::new(&partitions, query);
     let actions = match topic.state {
         _ if flow.is_held() => Vec::new(),
-        "orphaned" => vec![action::topic::prune(flow.id, wanted)],
+        "orphaned" => vec![action::topic::restore(flow.id, wanted), action::topic::prune(flow.id, wanted)],
         _ if partitions.is_empty() => Vec::new(),
         _ => action::topic::all(flow.id, wanted, &partitions),
     };

@@ -8,7 +8,7 @@ use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::{JoinError, spawn_blocking};
 
 /// Each piece of work may hold a copy of all partitions, so this bounds the memory that callers can take.
@@ -34,6 +34,32 @@ const LARGE_ROUTES: [&str; 17] = [
     "/connectors/{name}/tasks",
     "/connectors/{name}/tasks/{task}/status",
 ];
+
+/// Runs a command that reads whole logs on a thread of its own, to its end even if the caller hangs up. `None` if the server stops first.
+pub(crate) async fn to_its_end<T: Send + 'static>(
+    work: impl AsyncFnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let ((running, stopped), runtime) = (oneshot::channel::<()>(), Handle::current());
+    let working = move || {
+        runtime.block_on(async {
+            tokio::select! {
+                biased;
+                _ = stopped => None,
+                result = Box::pin(work()) => Some(result),
+            }
+        })
+    };
+    // A runtime drops its tasks before it ends its timers and sockets.
+    let waiting = tokio::spawn(async move {
+        let _running = running;
+        spawn_blocking(working).await
+    });
+    match waiting.await.flatten().map_err(JoinError::try_into_panic) {
+        Ok(result) => result,
+        Err(Ok(panic)) => resume_unwind(panic),
+        Err(Err(_)) => None,
+    }
+}
 
 /// The turns that all such work of a daemon shares.
 #[derive(Clone, Debug)]

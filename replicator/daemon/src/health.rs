@@ -164,8 +164,15 @@ impl HealthSource {
         facts.open_losses = open_by_reason(audits.losses.open_entries(&status.id));
         facts.open_differences = open_by_reason(audits.losses.differences(&status.id));
         let differing = facts.open_differences.values().map(|(_, topic)| topic);
+        // A problem names the first topic that has stopped in its state.
+        let stops = facts
+            .topics
+            .iter()
+            .rev()
+            .flat_map(|(name, topic)| topic.acceptable_stops.iter().map(move |(_, state)| (state, name)));
+        let named = differing.chain(BTreeMap::from_iter(stops).into_values());
         facts.recopyable_topics =
-            differing.filter(|topic| self.control.may_recopy(flow, status, topic)).cloned().collect();
+            named.filter(|topic| self.control.may_recopy(flow, status, topic)).cloned().collect();
         facts.audit = audits.backlog(flow, &status.partitions);
         facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;

@@ -63,6 +63,8 @@ pub mod damage_search;
 pub mod stretches;
 // What becomes of the records that only that source has.
 pub mod aside;
+// The records that only a standby has, for any reason.
+pub mod surplus;
 // Time limits and pauses for large flows.
 pub mod scale;
 // Where the flow that starts after a move begins in a partition.

@@ -53,7 +53,7 @@ pub struct FlowFacts {
     pub open_losses: BTreeMap<String, (usize, String)>,
     /// The same for the differences that the audit has found.
     pub open_differences: BTreeMap<String, (usize, String)>,
-    /// Those of the topics in `open_differences` for which a recopy would be allowed now.
+    /// Those of the topics that differ or have stopped for which a recopy would be allowed now.
     pub recopyable_topics: Vec<String>,
     pub audit: AuditBacklog,
     pub clients: Clients,

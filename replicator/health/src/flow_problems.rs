@@ -139,11 +139,23 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
         let acceptable =
             hop.topics.iter().find(|(_, topic)| topic.acceptable_stops.iter().any(|(_, stop)| stop == state));
         let step = match acceptable {
+            Some((topic, _))
+                if state != "retention_gap" && flow.recopyable_topics.iter().any(|one| one == topic) =>
+            {
+                NextStep::accept(ways_to_equal_logs(flow, topic), &flow.id, topic)
+            }
             Some((topic, _)) => NextStep::accept(effect_of_accepting(state), &flow.id, topic),
             None => NextStep::show(remedy(&flow.id, state, topic, *partition), &flow.id, Section::Partitions),
         };
         Some(Problem::new(code, &flow.id, state, message, step))
     })
+}
+
+fn ways_to_equal_logs(FlowFacts { id, source, target, .. }: &FlowFacts, topic: &str) -> String {
+    format!(
+        "To give {source} the history that only {target} has, run `strait repair restore {id} {topic}`. To follow {source} instead, run \
+         `strait repair recopy {id} {topic}`, which saves that history. To continue with logs that differ, accept the loss."
+    )
 }
 
 fn effect_of_accepting(state: &str) -> &'static str {

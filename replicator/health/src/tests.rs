@@ -335,6 +335,11 @@ fn a_recopy_is_advised_only_where_it_is_allowed() {
     let allow: Change = |facts| facts.flows[0].recopyable_topics.push("orders".into());
     let advises = |changes: &[Change]| after(changes)[0].problems[0].step.text.contains("repair recopy");
     assert_eq!((advises(&[differs]), advises(&[differs, allow])), (false, true));
+    let stops: Change = |facts| {
+        orders(facts).troubled_partitions.push((0, "recreated".into(), String::new()));
+        orders(facts).acceptable_stops.push((0, "recreated".into()));
+    };
+    assert_eq!((advises(&[stops]), advises(&[stops, allow])), (false, true));
 }
 
 #[test]

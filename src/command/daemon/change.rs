@@ -59,6 +59,16 @@ impl ChangeArguments {
         daemon.begin(&self.asked(request, is_dry)).map(|answer| answer.body)
     }
 
+    /// Asks for something that takes as long as reading a topic.
+    pub(in crate::command) fn finish<'a>(
+        &'a self,
+        daemon: &DaemonArguments,
+        request: Request<'a>,
+        is_dry: bool,
+    ) -> Result<Value, Failure> {
+        Ok(daemon.server()?.ask(&self.asked(request, is_dry), super::http::FINISHED_WITHIN)?.body)
+    }
+
     /// Shows what a change would do and asks whether to do it, unless `yes` or a dry run says so.
     pub(in crate::command) fn confirmed(
         &self,

@@ -21,6 +21,8 @@ use crate::{Cause, Failure};
 pub(super) const KNOWN_WITHIN: Duration = Duration::from_secs(10);
 /// For what it asks clusters about first, which has limits of its own.
 pub(super) const ASKED_WITHIN: Duration = Duration::from_secs(300);
+/// For a repair that reads whole topics.
+pub(super) const FINISHED_WITHIN: Duration = Duration::from_hours(24);
 /// Bytes of an answer: some hundred for each partition.
 const LONGEST_ANSWER: u64 = 1 << 30;
 /// Bytes of a line in an answer that does not end.

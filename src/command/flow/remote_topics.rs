@@ -1,4 +1,4 @@
-//! `strait repair recopy` and `prune`, which delete remote topics after a confirmation.
+//! `strait repair restore`, `recopy` and `prune`, which delete remote topics after a confirmation.
 
 use serde_json::{Value, json};
 
@@ -7,8 +7,22 @@ use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, rows_of,
 use crate::command::kafka::{Columns, Output};
 use crate::{Failure, output};
 
-const RECOPIED: Columns =
-    Columns::few(&["topic", "remote_topic", "partitions", "remote_offsets", "source_offsets"]);
+const RECOPIED: Columns = Columns {
+    all: &[
+        "topic",
+        "remote_topic",
+        "partitions",
+        "remote_offsets",
+        "source_offsets",
+        "saved_records",
+        "saved_topic",
+    ],
+    table: &["topic", "remote_topic", "partitions", "remote_offsets", "source_offsets", "saved_records"],
+};
+const RESTORED: Columns = Columns {
+    all: &["topic", "remote_topic", "restored_records", "saved_records", "saved_topic", "rereading_groups"],
+    table: &["topic", "remote_topic", "restored_records", "saved_records", "rereading_groups"],
+};
 const PRUNED: Columns = Columns::few(&["topic", "remote_topic", "partitions", "remote_offsets"]);
 
 pub(super) struct Deletion<'a> {
@@ -19,10 +33,41 @@ pub(super) struct Deletion<'a> {
 }
 
 impl Deletion<'_> {
-    pub(super) fn recopy(&self, output: Output, topic: &str) -> Result<(), Failure> {
-        let question = "delete this remote topic, and copy only the records that the source still has";
-        self.run(output, "recopy", &[topic.to_owned()], question, &RECOPIED)?;
+    pub(super) fn restore(&self, output: Output, topic: &str) -> Result<(), Failure> {
+        let question =
+            "produce these records at the source, and then delete the remote topic and copy it again";
+        self.replace(output, ("restore", &[]), topic, question, &RESTORED)
+    }
+
+    pub(super) fn recopy(&self, output: Output, topic: &str, discards: bool) -> Result<(), Failure> {
+        let (query, question) = match discards {
+            true => (
+                &[("discard", "true")][..],
+                "delete this remote topic, and keep only the records that the source still has",
+            ),
+            false => (
+                &[][..],
+                "save what only this remote topic has, delete it, and copy the source's topic again",
+            ),
+        };
+        self.replace(output, ("recopy", query), topic, question, &RECOPIED)
+    }
+
+    fn replace(
+        &self,
+        output: Output,
+        request: (&str, &[(&str, &str)]),
+        topic: &str,
+        question: &str,
+        columns: &'static Columns,
+    ) -> Result<(), Failure> {
+        let answer = self.run(output, request, &[topic.to_owned()], question, columns)?;
         if !self.change.is_dry() {
+            if let Some(saved) = answer["topics"][0]["saved_topic"].as_str() {
+                output::tell(&format!(
+                    "the saved records are in {saved} at the target; delete that topic when you are done"
+                ));
+            }
             output::tell(&format!(
                 "the new copy has begun; `strait flow wait {}` shows its progress",
                 self.flow
@@ -39,11 +84,12 @@ impl Deletion<'_> {
         }
         self.run(
             output,
-            "prune",
+            ("prune", &[]),
             &topics,
             "delete these remote topics, whose records exist nowhere else",
             &PRUNED,
         )
+        .map(drop)
     }
 
     fn orphans(&self) -> Result<Vec<String>, Failure> {
@@ -57,24 +103,35 @@ impl Deletion<'_> {
     fn run(
         &self,
         output: Output,
-        verb: &str,
+        (verb, query): (&str, &[(&str, &str)]),
         topics: &[String],
         question: &str,
         columns: &'static Columns,
-    ) -> Result<(), Failure> {
+    ) -> Result<Value, Failure> {
         let call = |is_dry: bool| -> Result<Value, Failure> {
             let call = |topic: &String| {
                 let path = ["v1", "flows", self.flow, "topics", topic, verb];
-                self.change.begin(self.daemon, Request { method: "POST", ..Request::get(&path) }, is_dry)
+                self.change.finish(
+                    self.daemon,
+                    Request { method: "POST", query: query.to_vec(), ..Request::get(&path) },
+                    is_dry,
+                )
             };
             Ok(json!({ "topics": topics.iter().map(call).collect::<Result<Vec<_>, _>>()? }))
         };
-        let planned = call(true)?;
-        if self.change.is_dry() {
-            output::tell("dry run: the command would delete these remote topics; it changed nothing");
-            return show(output, &planned, "topics", columns);
-        }
-        self.change.confirmed(self.yes, question, &|| Ok((columns, rows_of(&planned, "topics", columns))))?;
-        show(output, &call(false)?, "topics", columns)
+        let answer = if self.change.is_dry() {
+            let planned = call(true)?;
+            output::tell(&format!("dry run: the command would {question}; it changed nothing"));
+            planned
+        } else {
+            // The plan of a recopy reads both topics, so it is made only if somebody needs it.
+            if !self.yes || topics.len() > 1 {
+                let planned = call(true)?;
+                self.change
+                    .confirmed(self.yes, question, &|| Ok((columns, rows_of(&planned, "topics", columns))))?;
+            }
+            call(false)?
+        };
+        show(output, &answer, "topics", columns).map(|()| answer)
     }
 }

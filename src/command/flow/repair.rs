@@ -1,4 +1,4 @@
-//! `strait repair`: the commands that accept losses, and that skip, repeat or delete records of a topic's copy.
+//! `strait repair`: the commands that accept losses, and that skip, repeat, restore or delete records of a topic's copy.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -73,10 +73,23 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Delete the topic's copy on the target with all its records, and copy the topic again from its beginning.
+    /// Give the source the history that only the topic's copy has, and then recopy the topic. The records are produced behind those that
+    /// the source has, and a deleted topic is created first.
+    Restore {
+        #[command(flatten)]
+        of: Topic,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Delete the topic's copy on the target, and copy the topic again from its beginning. The records that only the copy has are first
+    /// saved in another topic of the target.
     Recopy {
         #[command(flatten)]
         of: Topic,
+        /// Delete those records without saving them.
+        #[arg(long)]
+        discard: bool,
         /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
@@ -144,9 +157,14 @@ impl Action {
                 }
                 wait_topic(daemon, wait, of.partitions(&resumed), |state| !STOPPED_AT_LOSS.contains(&state))
             }
-            Self::Recopy { of, yes } => {
+            Self::Restore { of, yes } => {
                 let of = of.choose(daemon)?;
-                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.recopy(output, &of.topic)
+                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.restore(output, &of.topic)
+            }
+            Self::Recopy { of, discard, yes } => {
+                let of = of.choose(daemon)?;
+                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }
+                    .recopy(output, &of.topic, *discard)
             }
             Self::Prune { flow, topics, change, yes } => {
                 let mut flow = flow.clone();

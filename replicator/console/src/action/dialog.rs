@@ -168,6 +168,7 @@ mod tests {
                 "strait flow pause a--b --topic orders --partition PARTITIONS --reason REASON",
                 "strait repair reset a--b orders --to-earliest --partition PARTITIONS --reason REASON",
                 "strait repair skip a--b orders --partition 3 --first-offset FIRST-OFFSET --last-offset LAST-OFFSET --reason REASON",
+                "strait repair restore a--b orders --reason REASON",
                 "strait repair recopy a--b orders --reason REASON",
                 "strait flow update a--b --remove-topic orders --reason REASON",
                 "strait flow pause a--b --topic=-x --partition PARTITIONS --reason REASON",

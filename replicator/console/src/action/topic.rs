@@ -90,6 +90,11 @@ pub(crate) fn accept(flow: &str, topic: &str) -> Action {
     Action { risk: Risk::Records, ..repair(flow, topic, "accept", "Accept the loss", effect) }
 }
 
+pub(crate) fn restore(flow: &str, topic: &str) -> Action {
+    let effect = "Produces the history that only the remote topic has at the source, behind its records, and then recopies the topic.";
+    repair(flow, topic, "restore", "Restore", effect)
+}
+
 pub(crate) fn prune(flow: &str, topic: &str) -> Action {
     repair(
         flow,
@@ -131,8 +136,9 @@ pub(crate) fn all(flow: &str, topic: &str, partitions: &[Partition<'_>]) -> Vec<
     ];
     let effect = "The record is never copied. It is listed as a loss.";
     actions.push(action("skip", "Skip a record", effect, fields, Risk::Records));
-    let effect = "Deletes the remote topic, and copies all records that the source still has again.";
+    let effect = "Saves the records that only the remote topic has, deletes it, and copies all records of the source again.";
     actions.extend([
+        restore(flow, topic),
         repair(flow, topic, "recopy", "Recopy", effect),
         REMOVE.of_one(flow, topic, vec![Field::reason(false)]),
     ]);

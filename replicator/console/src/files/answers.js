@@ -28,6 +28,14 @@ function ofPartition(one) {
   return `${one.topic} ${one.partition}: ${number(one.from_offset)} \u2192 ${number(one.to_offset)}${copied}${skipped}`;
 }
 
+function ofRescue({ restored_records, saved_records, saved_topic, rereading_groups = [] }) {
+  return [
+    restored_records > 0 && `Records that are produced at the source: ${number(restored_records)}`,
+    saved_topic && `Records that are saved in ${saved_topic} at the target: ${number(saved_records)}`,
+    rereading_groups.length > 0 && `Groups that read restored records again: ${rereading_groups.join(', ')}`,
+  ].filter(Boolean);
+}
+
 function ofDeletion({ topic, remote_topic, remote_offsets, source_offsets }) {
   const copied = source_offsets ? [`${topic} is copied again, offsets: ${number(source_offsets)}`] : [];
   return [`${remote_topic} is deleted at the target, offsets: ${number(remote_offsets)}`, ...copied];
@@ -35,7 +43,7 @@ function ofDeletion({ topic, remote_topic, remote_offsets, source_offsets }) {
 
 /** What was done, or would be. */
 export function linesOf(answer) {
-  if ('remote_offsets' in answer) return ofDeletion(answer);
+  if ('remote_offsets' in answer) return [...ofRescue(answer), ...ofDeletion(answer)];
   if ('applied' in answer) return ofChange(answer);
   if (answer.groups) return answer.groups.map(({ id, state, reason }) => `${id}: ${state.replaceAll('_', ' ')}${reason ? `, ${reason}` : ''}`);
   if (answer.workers) return answer.workers.map(({ worker, target, share_count }) => `Shards of ${worker} at ${target} until now: ${share_count}`);

@@ -85,6 +85,7 @@ mod tests {
             ("GET /v1/log", Role::Admin),
             ("POST /v1/config:reset", Role::Admin),
             ("POST /v1/flows/{flow}/topics/{topic}/recopy", Role::Admin),
+            ("POST /v1/flows/{flow}/topics/{topic}/restore", Role::Admin),
             ("POST /v1/flows", Role::Admin),
             ("PATCH /v1/flows/{flow}", Role::Admin),
             ("DELETE /v1/flows/{flow}", Role::Admin),

@@ -180,9 +180,13 @@ impl BlockingTransaction {
     }
 }
 
-/// The ACLs that keep the topic for saved records as closed as their `remote` topic, and let Strait's `own` principal use it.
-pub fn acls_for_saved(present: &BTreeSet<TopicAcl>, remote: &str, own: Option<&str>) -> BTreeSet<TopicAcl> {
-    let (remote, saved) = (&remote.to_owned(), &format!("{remote}{SAVED}"));
+/// The ACLs that keep the topic for `saved` records as closed as their `remote` topic, and let Strait's `own` principal use it.
+pub fn acls_for_saved(
+    present: &BTreeSet<TopicAcl>,
+    (remote, saved): (&str, &str),
+    own: Option<&str>,
+) -> BTreeSet<TopicAcl> {
+    let (remote, saved) = (&remote.to_owned(), &saved.to_owned());
     let (mut wanted, has) = (restated(present, [(remote, saved)]), restated(present, [(saved, saved)]));
     // A cluster may let everybody use a topic that has no ACL.
     let placeholder =

@@ -142,7 +142,11 @@ fn saved_records_are_no_more_open_than_their_remote_topic() {
         (vec![acl(wide, "shop", allow), acl(wide, "strait", allow)], vec![]),
         (vec![acl(wide, "*", allow), acl(remote, "guest", deny)], vec![acl(saved, "guest", deny)]),
     ] {
-        let found = acls_for_saved(&present.iter().cloned().collect(), "orders", Some("User:strait"));
+        let found = acls_for_saved(
+            &present.iter().cloned().collect(),
+            ("orders", "orders.unsent"),
+            Some("User:strait"),
+        );
         assert_eq!(found, expected.into_iter().collect(), "{present:?}");
     }
 }

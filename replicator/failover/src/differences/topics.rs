@@ -58,7 +58,7 @@ fn uncopied(facts: &Facts, UncopiedTopic { name, remote_topic, why, reason }: &U
             State::Warning,
             format!("{standby} has {remote_topic}, but {active} no longer has {name}"),
         )
-        .with_fix(format!("if it was deleted on purpose, run `strait repair prune {flow} {name}`"))
+        .with_fix(format!("if it was deleted on purpose, run `strait repair prune {flow} {name}`, and otherwise `strait repair restore {flow} {name}`"))
         .with_values(None::<&str>, Some(remote_topic)),
     }
 }

@@ -1,6 +1,7 @@
 //! Deletes remote topics: to copy a topic again from its beginning, or because the source no longer has it.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -27,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const WORKERS_PAUSE_WITHIN: Duration = Duration::from_secs(5);
 
 /// A remote topic that is deleted with all its records.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct DeletedTopic {
     pub dry_run: bool,
     pub topic: String,
@@ -39,12 +40,27 @@ pub struct DeletedTopic {
     pub source_offsets: i64,
 }
 
+/// What becomes of the records that only the standby has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rescue {
+    Discard,
+    Save,
+    /// They are saved too, except for those that the active side gets.
+    Restore,
+}
+
+/// A recopy that is allowed.
+pub(crate) struct PlannedRecopy {
+    pub(crate) sides: Sides,
+    pub(crate) deleted: DeletedTopic,
+}
+
 /// A flow with its status and its clusters.
-struct Sides {
-    flow: Flow,
+pub(crate) struct Sides {
+    pub(crate) flow: Flow,
     status: FlowStatus,
-    source: Cluster,
-    target: Cluster,
+    pub(crate) source: Cluster,
+    pub(crate) target: Cluster,
 }
 
 impl Control {
@@ -82,23 +98,40 @@ impl Control {
         Ok(planned)
     }
 
-    /// Deletes a remote topic and copies the topic again from its beginning. The topic is paused meanwhile, so that the new copy
-    /// has each record once whatever `on_truncated` says.
-    pub async fn recopy(&self, id: &str, topic: &str, how: &How) -> Result<DeletedTopic, ControlError> {
+    /// What a recopy would delete. For a restore, the source need not have the topic yet.
+    pub(crate) async fn plan_recopy(
+        &self,
+        (id, topic): (&str, &str),
+        rescue: Rescue,
+        how: &How,
+    ) -> Result<PlannedRecopy, ControlError> {
         let sides = self.sides(id).await?;
-        let remote = self.remote_to_recopy(&sides.flow, &sides.status, topic)?;
-        let source_topic =
-            describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
-        let source_topic = source_topic.filter(|found| found.error.is_ok());
-        let source_topic = source_topic
-            .ok_or_else(|| ControlError::NoTopic(format!("the source no longer has the topic `{topic}`")))?;
-        let source_offsets =
-            span(&sides.source, &source_topic).await.map_err(|reason| sides.source_failed(reason))?;
-        let planned =
+        let remote = self.remote_to_recopy(&sides.flow, &sides.status, topic, rescue)?;
+        let found = describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
+        let source_offsets = match found {
+            Some(found) => span(&sides.source, &found).await.map_err(|reason| sides.source_failed(reason))?,
+            None if rescue == Rescue::Restore => 0,
+            None => {
+                return Err(ControlError::NoTopic(format!(
+                    "the source no longer has the topic `{topic}`; `strait repair restore {id} {topic}` brings it back"
+                )));
+            }
+        };
+        let deleted =
             DeletedTopic { source_offsets, ..self.plan_deletion(&sides, (topic, &remote), how).await? };
-        if how.dry_run {
-            return Ok(planned);
-        }
+        Ok(PlannedRecopy { sides, deleted })
+    }
+
+    /// Deletes a remote topic once `rescue` has succeeded, and copies the topic again from its beginning. The topic is paused meanwhile, so
+    /// that the new copy has each record once whatever `on_truncated` says. It stays paused after a failure if the source `was_changed`.
+    pub(crate) async fn recopy<T>(
+        &self,
+        PlannedRecopy { sides, deleted: planned }: &PlannedRecopy,
+        how: &How,
+        rescue: impl Future<Output = Result<T, ControlError>>,
+        was_changed: &AtomicBool,
+    ) -> Result<T, ControlError> {
+        let (id, DeletedTopic { topic, remote_topic: remote, .. }) = (&sides.flow.id(), planned);
         // These pauses are steps of the recopy, not changes of the configuration.
         let step = How { author: how.author.clone(), ..How::default() };
         let seemed_paused = sides.flow.paused_topics.iter().any(|name| name == topic);
@@ -114,11 +147,19 @@ impl Control {
         let was_paused = pause.kind == ChangeKind::Unchanged;
         let deleted = async {
             self.wait_until_paused(id, topic).await?;
-            delete(&sides, &planned, how).await
+            let rescued = rescue.await?;
+            delete(sides, planned, how).await.map(|()| rescued)
         };
         let deleted = deleted.await;
+        if let Err(error) = &deleted
+            && was_changed.load(Ordering::Relaxed)
+        {
+            return Err(ControlError::Unfinished(format!(
+                "the restore has not finished: {error}. The topic stays paused; run the restore again, and then `strait flow resume {id} --topic {topic}`"
+            )));
+        }
         if deleted.is_ok() {
-            self.start_over(&sides, &source_topic, &remote, how).await.map_err(|error| {
+            self.start_over(sides, topic, remote, how).await.map_err(|error| {
                 ControlError::Unfinished(format!(
                     "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow resume {id} --topic {topic}`"
                 ))
@@ -128,21 +169,21 @@ impl Control {
             set_paused(false).await.map_err(|error| {
                 let result = deleted.as_ref().map_or_else(
                     |error| format!("the recopy failed: {error}"),
-                    |()| format!("{remote} was deleted"),
+                    |_| format!("{remote} was deleted"),
                 );
                 ControlError::Unfinished(format!(
                     "{result}. The topic stays paused: {error}. Run `strait flow resume {id} --topic {topic}`"
                 ))
             })?;
         }
-        deleted?;
+        let rescued = deleted?;
         // The new copy lacks nothing that the source has.
-        self.accept_losses(id, |loss| loss.name.topic == topic).await.map_err(|error| {
+        self.accept_losses(id, |loss| loss.name.topic == *topic).await.map_err(|error| {
             ControlError::Unfinished(format!(
                 "the new copy has begun, but the topic's earlier losses are still open: {error}. Run `strait repair accept {id} {topic}`"
             ))
         })?;
-        Ok(planned)
+        Ok(rescued)
     }
 
     async fn sides(&self, id: &str) -> Result<Sides, ControlError> {
@@ -158,7 +199,7 @@ impl Control {
 
     /// Whether a recopy of this topic would be allowed now.
     pub fn may_recopy(&self, flow: &Flow, status: &FlowStatus, topic: &str) -> bool {
-        self.remote_to_recopy(flow, status, topic)
+        self.remote_to_recopy(flow, status, topic, Rescue::Save)
             .and_then(|remote| self.check_unshared(flow, &remote))
             .is_ok()
     }
@@ -168,6 +209,7 @@ impl Control {
         flow: &Flow,
         status: &FlowStatus,
         topic: &str,
+        rescue: Rescue,
     ) -> Result<String, ControlError> {
         let id = flow.id();
         let conflict =
@@ -178,8 +220,7 @@ impl Control {
             return conflict(&format!(
                 "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
                  unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}. An open loss stops that move, \
-                 and a recopy deletes what {home} lacks: save the records that `strait status {id} losses` lists, and run \
-                 `strait repair accept {id} {topic}` first"
+                 so look at `strait status {id} losses`, and run `strait repair accept {id} {topic}` first"
             ));
         }
         if flow.paused {
@@ -194,7 +235,10 @@ impl Control {
         let policy = flow.policy().ok();
         let selection = policy.clone().and_then(|policy| flow.selection(policy).ok());
         let is_selected = selection.is_none_or(|selection| selection.selects(topic).is_selected());
-        let Some(partition) = status.partitions.iter().find(|one| one.topic == topic && is_selected) else {
+        let copied = status.partitions.iter().map(|one| (&one.topic, &one.remote_topic));
+        let orphans = status.not_copied.iter().filter(|one| one.state == TopicState::Orphaned);
+        let mut known = copied.chain(orphans.map(|one| (&one.topic, &one.remote_topic)));
+        let Some((_, remote)) = known.find(|(name, _)| *name == topic && is_selected) else {
             if is_selected && !self.configuration().worker_group.is_empty() {
                 return conflict(&format!(
                     "its copy is not running on this instance; send the request to a worker on which `strait status {id} partitions` lists the topic"
@@ -205,7 +249,7 @@ impl Control {
             )));
         };
         let configured = policy.map(|policy| policy.remote_topic(flow.name_of_source(), topic));
-        if configured.is_some_and(|remote| remote != partition.remote_topic) {
+        if configured.is_some_and(|configured| configured != *remote) {
             return conflict("its remote name has just changed; try again when the flow has restarted");
         }
         if !flow.has_producer_id() && flow.on_truncated == OnLoss::Stop {
@@ -221,18 +265,19 @@ impl Control {
         if flow.paused_topics.iter().any(|name| name.rsplit_once(':').is_some_and(|(of, _)| of == topic)) {
             return conflict("some of its partitions are paused; resume them first");
         }
-        // A way back that rests has returned everything that was written at the target.
+        // A way back that rests has returned everything that was written at the target, except after a failover.
         let (reverse, mut flows) = (flow.reversed().id(), self.applied_flows().flows.clone());
         let way_back = self.wanted(&reverse);
         let serves_other_topics = self.wanted(&flow.id()).split().is_some_and(|moved| !moved.contains(topic));
-        let is_at_rest = (way_back.is_held || serves_other_topics) && way_back.is_settled_way_back();
+        let is_at_rest = (way_back.is_held || serves_other_topics)
+            && (way_back.is_settled_way_back() || way_back.is_derived && rescue != Rescue::Discard);
         flows.retain(|other| !is_at_rest || other.id() != reverse);
-        if self.flow(&reverse).is_some() && !is_at_rest && partition.remote_topic == topic {
+        if self.flow(&reverse).is_some() && !is_at_rest && remote == topic {
             if way_back.is_derived && !way_back.is_settled_way_back() {
                 let target = &flow.target;
                 return conflict(&format!(
-                    "a failover may have left records that exist only at {target}. Save them with `strait move {reverse} --to {target}`, \
-                     and move back; if you do not need them, delete the flow {reverse} instead"
+                    "a failover may have left records that exist only at {target}. Run the command without `--discard` once \
+                     {target} has a copy again; if you do not need them, delete the flow {reverse} first"
                 ));
             }
             return conflict(&format!(
@@ -241,14 +286,14 @@ impl Control {
                  promote or failover creates it again"
             ));
         }
-        if partition.remote_topic == topic && leads_back(flow, &flows) {
+        if remote == topic && leads_back(flow, &flows) {
             let target = &flow.target;
             return conflict(&format!(
                 "it has the same name on both clusters and the flows form a ring, so {target} may hold records that were first written \
                  there, and no flow copies a record back to the cluster that it came from"
             ));
         }
-        Ok(partition.remote_topic.clone())
+        Ok(remote.clone())
     }
 
     fn check_unshared(&self, flow: &Flow, remote: &str) -> Result<(), ControlError> {
@@ -321,11 +366,13 @@ impl Control {
     async fn start_over(
         &self,
         sides: &Sides,
-        topic: &Topic,
+        topic: &str,
         remote: &str,
         how: &How,
     ) -> Result<(), ControlError> {
         let (flow, id) = (&sides.flow, sides.flow.id());
+        let found = describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
+        let topic = found.ok_or_else(|| sides.source_failed(format!("it no longer has {topic}")))?;
         let wait = step_wait();
         while !is_recreated(&sides.target, remote, topic.partitions.len()).await {
             in_time(wait.pause().await, "the flow did not create an empty remote topic")?;

@@ -63,7 +63,7 @@ fn a_kill_before_or_after_the_first_new_records_neither_repeats_nor_skips_any() 
     // With fewer and with more records than the old topic had, whose sequences the target still has.
     for (records, is_copied_before_kill) in [(30, true), (150, true), (150, false)] {
         let bridge = Bridge::enter_ours(&[], &[]);
-        let mut strait = with_old_topic_copied(&bridge, "");
+        let mut strait = with_old_topic_copied(&bridge, "on_recreated = \"continue\"");
         recreate(&bridge, records);
         if is_copied_before_kill {
             wait_for_position(&mut strait, records);
@@ -77,7 +77,7 @@ fn a_kill_before_or_after_the_first_new_records_neither_repeats_nor_skips_any() 
 #[test]
 fn a_stop_outlasts_kills_until_the_policy_is_changed() {
     let bridge = Bridge::enter_ours(&[], &[]);
-    let mut strait = with_old_topic_copied(&bridge, "on_recreated = \"stop\"");
+    let mut strait = with_old_topic_copied(&bridge, "");
     recreate(&bridge, 150);
     for _ in 0..2 {
         strait.wait_partition(FLOW, (NAME, 0), "recreated", LIMIT).expect("stopped");

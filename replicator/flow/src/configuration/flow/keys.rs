@@ -242,9 +242,9 @@ keys! {
             /// What to do if the source deleted records before they were copied. `stop` stops the partition. `continue` resumes
             /// at the oldest record that the source still has.
             on_retention_gap: OnLoss = OnLoss::Continue, example: "\"stop\"", is_live: true;
-            /// What to do if a source topic was deleted and recreated. `stop` stops its partitions. `continue` copies the new
-            /// topic from its start.
-            on_recreated: OnLoss = OnLoss::Continue, example: "\"stop\"", is_live: true;
+            /// What to do if a source topic was deleted and recreated. `stop` stops its partitions. `continue` appends the new
+            /// topic to the copy of the old one.
+            on_recreated: OnLoss = OnLoss::Stop, example: "\"continue\"", is_live: true;
             /// What to do if a cluster lost records that were already copied. `stop` stops the partition. `continue` resumes
             /// where the source's log was truncated or, if the target lost the records, copies them again. If the target has lost
             /// only the end of a copy, and nobody else has written there, Strait copies it again under either policy.

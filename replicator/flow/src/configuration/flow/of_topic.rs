@@ -35,18 +35,14 @@ impl Flow {
         self.loss_policies(topic).on_retention_gap == OnLoss::Stop
     }
 
-    /// Whether the topic's partitions wait for a person when it was deleted and created again.
-    pub fn stops_at_recreation(&self, topic: &str) -> bool {
-        self.loss_policies(topic).on_recreated == OnLoss::Stop
-    }
-
     pub(crate) fn loss_policies(&self, topic: &str) -> LossPolicies {
         let of_topic = |setting: fn(&TopicSettings) -> Option<OnLoss>| self.of_topic(topic, setting);
         // No repair covers heartbeats, and a partition that has stopped would abort the next move.
         let unless_heartbeats = |policy| if topic == HEARTBEATS_TOPIC { OnLoss::Continue } else { policy };
         LossPolicies {
             on_retention_gap: of_topic(|settings| settings.on_retention_gap).unwrap_or(self.on_retention_gap),
-            on_recreated: of_topic(|settings| settings.on_recreated).unwrap_or(self.on_recreated),
+            on_recreated: of_topic(|settings| settings.on_recreated)
+                .unwrap_or(unless_heartbeats(self.on_recreated)),
             on_truncated: of_topic(|settings| settings.on_truncated)
                 .unwrap_or(unless_heartbeats(self.on_truncated)),
             on_diverged: of_topic(|settings| settings.on_diverged)

@@ -210,13 +210,23 @@ impl FailoverOperations {
     /// Fails if a flow's remote topics must not be deleted, because they may hold the only copy of records. With `topic`, only the copy
     /// of that source topic counts.
     pub async fn check_deletable(&self, flow: &Flow, topic: Option<&str>) -> Result<(), ControlError> {
+        self.check_replaceable(flow, topic, false).await
+    }
+
+    /// The same for a caller that `saves` what only the copy has. It need not wait for a move back if a failover has brought clients home.
+    pub(super) async fn check_replaceable(
+        &self,
+        flow: &Flow,
+        topic: Option<&str>,
+        saves: bool,
+    ) -> Result<(), ControlError> {
         let id = flow.id();
         self.context.control.read_documents_at(&flow.target, &id).await?;
         let placement = self.context.control.placement(flow).ok().flatten();
         let has_stayed = placement.as_ref().zip(topic).is_some_and(|(placement, topic)| {
             placement.home() == flow.source
                 && placement.writes_at(Some(topic)) == Some(&flow.source)
-                && !placement.is_left(&flow.target)
+                && (!placement.is_left(&flow.target) || saves && !placement.lacks_copy_at(&flow.target))
         });
         if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
             return Ok(());

@@ -230,8 +230,8 @@ pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
     leg.write_state(Vec::new(), &Vec::from_iter(keys)).await
 }
 
-/// Moves a held flow to the start of those `places` whose topic was created again since it last ran. The flow would do that itself, but would
-/// then take the ranges that an operation has entered into its ledger for those of the earlier topic.
+/// Moves a held flow to the start of those `places` whose topic was created again since it last ran. If the flow did that itself, it
+/// would take the ranges that an operation has entered into its ledger for those of the earlier topic.
 pub(super) async fn begin_recreated(
     context: &FailoverContext,
     leg: &Leg,
@@ -244,7 +244,6 @@ pub(super) async fn begin_recreated(
     outdated.retain(|place @ (topic, _), position| {
         places.contains(place)
             && !has_topic(&at_source, topic, position.source_topic_id)
-            && !flow.stops_at_recreation(topic)
             && !flow.keeps_offsets(topic)
     });
     if outdated.is_empty() {

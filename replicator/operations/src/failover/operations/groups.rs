@@ -29,14 +29,24 @@ impl Steps {
         side: Side,
         only: Option<BTreeSet<String>>,
     ) -> Result<Vec<Reader>, NotDone> {
-        let (flow, alias, cluster) = (self.configured_flow()?, self.alias(side)?, self.cluster(side).await?);
-        let failed = |error| NotDone::at_cluster(&alias, &error);
-        let selection =
-            GroupSelection::new(&flow.groups, &flow.excluded_groups()).map_err(NotDone::lasting)?;
         let mut topics = BTreeSet::from_iter(self.topics_at(side).await?);
         if side == Side::Source {
             topics.extend(self.copies_at_source().await?);
         }
+        self.readers_of(side, topics, only).await
+    }
+
+    /// The same for any `topics`, by their names at that side.
+    pub(super) async fn readers_of(
+        &self,
+        side: Side,
+        topics: BTreeSet<String>,
+        only: Option<BTreeSet<String>>,
+    ) -> Result<Vec<Reader>, NotDone> {
+        let (flow, alias, cluster) = (self.configured_flow()?, self.alias(side)?, self.cluster(side).await?);
+        let failed = |error| NotDone::at_cluster(&alias, &error);
+        let selection =
+            GroupSelection::new(&flow.groups, &flow.excluded_groups()).map_err(NotDone::lasting)?;
         let mut readers = BTreeMap::new();
         for group in list_with_states(&cluster).await.map_err(failed)? {
             let left_behind = match selection.choose(&group.group_id, group_kind(&group)) {
@@ -103,7 +113,7 @@ impl Steps {
 
 /// Brokers before Kafka 2.6 and Azure Event Hubs list groups without their states, so those groups are described. A group whose state
 /// remains unknown counts as having members.
-async fn list_with_states(cluster: &Cluster) -> Result<Vec<GroupListing>, ClientError> {
+pub(super) async fn list_with_states(cluster: &Cluster) -> Result<Vec<GroupListing>, ClientError> {
     let mut groups = cluster.list_groups().await?;
     let unknown: Vec<String> =
         groups.iter().filter(|group| group.state.is_empty()).map(|group| group.group_id.clone()).collect();

@@ -80,6 +80,12 @@ mod outcome;
 mod perform;
 // The dry run.
 mod plan;
+// Records that are read at one place and produced at another.
+mod producer;
+// A copy that begins again, after what only the standby has was saved or restored.
+mod recopy;
+// The topics for records that exist nowhere else.
+mod saved_topic;
 // Producer ids that must not be handed out twice.
 mod producer_ids;
 // How far a flow has copied, and where its source ends.
@@ -158,6 +164,7 @@ pub use active::ActiveSide;
 pub use moves::AskedMove;
 pub use plan::Plan;
 pub(super) use progress::Leg;
+pub use recopy::Recopied;
 pub use request::{Asked, OperationError};
 use source_growth::SourceGrowth;
 
@@ -174,8 +181,8 @@ pub struct FailoverOperations {
     clusters: Clusters,
     /// Tells the tasks of all pairs that this daemon has stored something.
     wake: watch::Sender<()>,
-    /// A lock for each flow's stored operation.
-    storing: Arc<Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>>,
+    /// A lock for each flow's stored operation, and for each topic that is recopied.
+    locks: Arc<Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>>,
 }
 
 impl FailoverOperations {
@@ -184,7 +191,7 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (source_growth, wake, storing) = Default::default();
+        let (source_growth, wake, locks) = Default::default();
         Self {
             clusters: Clusters::new(context.clone()),
             context,
@@ -192,7 +199,7 @@ impl FailoverOperations {
             verifications,
             source_growth,
             wake,
-            storing,
+            locks,
         }
     }
 
@@ -324,14 +331,11 @@ impl FailoverOperations {
 
     /// Keeps the reconciler from replacing a failover that was stored between its check and its own write.
     async fn lock_stored(&self, flow: &str) -> OwnedMutexGuard<()> {
-        let lock = self
-            .storing
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(flow.to_owned())
-            .or_default()
-            .clone();
-        lock.lock_owned().await
+        self.lock_of(flow).lock_owned().await
+    }
+
+    fn lock_of(&self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
+        self.locks.lock().unwrap_or_else(PoisonError::into_inner).entry(name.to_owned()).or_default().clone()
     }
 }
 

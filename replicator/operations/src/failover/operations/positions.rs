@@ -168,7 +168,14 @@ async fn choose(
             chosen.shifted.extend(position.map(|position| (remote, position)));
             continue;
         };
-        note_recreation(&leg.flow, (&remote.0, &place.0), &facts, findings);
+        // A recopy has replaced the remote topic too, so it has no older records.
+        let is_home_replaced = facts.is_home_replaced && !is_discarded;
+        note_recreation(
+            &leg.flow,
+            (&remote.0, &place.0),
+            &PartitionFacts { is_home_replaced, ..facts },
+            findings,
+        );
         let refill = match damage.filter(|_| start.refills) {
             Some(damage) => damage.kept_copies_until.filter(|_| !facts.is_recreated).unwrap_or(0)..*end,
             None => earlier_refill,

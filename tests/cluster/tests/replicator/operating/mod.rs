@@ -2,6 +2,7 @@
 
 mod drift;
 mod everyday;
+mod parted_logs;
 mod plan;
 mod stranded;
 

@@ -9,14 +9,16 @@ use crate::states::flow::{
     wait_state,
 };
 
+const CONTINUE: &str = "on_recreated = \"continue\"";
+
 pub(crate) fn while_running(bridge: &Bridge, name: &str, records: i64) {
-    let mut strait = copied_hundred(bridge, name, "");
+    let mut strait = copied_hundred(bridge, name, CONTINUE);
     remake(bridge, name, records);
     check(bridge, &mut strait, name, records);
 }
 
 pub(crate) fn while_stopped(bridge: &Bridge, name: &str, records: i64) {
-    let mut strait = copied_hundred(bridge, name, "");
+    let mut strait = copied_hundred(bridge, name, CONTINUE);
     stop(&mut strait);
     fill(&bridge.east, name, "uncopied", 0..20);
     remake(bridge, name, records);
@@ -30,7 +32,7 @@ pub(crate) fn while_stopped(bridge: &Bridge, name: &str, records: i64) {
 
 pub(crate) fn stops_until_accepted(bridge: &Bridge) {
     let name = "remade";
-    let mut strait = copied_hundred(bridge, name, "on_recreated = \"stop\"");
+    let mut strait = copied_hundred(bridge, name, "");
     remake(bridge, name, 30);
     accept(&mut strait, "partition_stopped", "recreated");
     assert_target(bridge, &mut strait, name, &both(30));

@@ -75,7 +75,7 @@ impl SameOffsets {
         (tail.foreign_end > first).then(|| {
             let detail = format!(
                 "another producer has written to the remote partition while Strait was padding it, for example at its offset {}. Stop that \
-                 producer and save its records. `strait repair recopy` then deletes them, and copies the topic again",
+                 producer. `strait repair recopy` then saves its records, and copies the topic again",
                 tail.foreign_end - 1
             );
             EndVerdict::Stop(PartitionState::Diverged { detail })

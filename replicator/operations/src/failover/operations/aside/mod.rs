@@ -4,8 +4,6 @@
 
 // The active side's values for compacted keys.
 mod keys;
-// Reading records at one place, and producing them at another.
-mod producer;
 // Saved records that are produced again.
 mod replay;
 // The topics for saved records.

@@ -9,11 +9,11 @@ use strait_replicator_core::matching::Timestamps;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::super::outcome::{NotDone, counted};
+use super::super::producer::produce;
 use super::super::progress::{Leg, lacks_partition, read_from};
 use super::super::steps::Steps;
 use super::super::topic_configs::compacted_topics;
 use super::super::topic_configs::topics_with_config;
-use super::producer::produce;
 use super::schema_ids::SchemaIds;
 use super::{read, save, store};
 use crate::control::SWITCH_POINT;

@@ -1,0 +1,168 @@
+//! The two ways to make a topic equal again when its logs have parted: a *recopy* follows the active side, and a *restore* first gives
+//! that side the history that only the standby has. Both then replace the standby's topic, and neither destroys a record.
+
+// Which records only the standby has.
+mod comparison;
+// Producing them at the active side.
+mod restore;
+
+use std::sync::atomic::AtomicBool;
+
+use serde::Serialize;
+use strait_failover::report::Findings;
+use strait_failover::surplus::OffsetSet;
+use strait_failover::topic_set::TopicSet;
+use strait_wire::batch::Record;
+use tracing::warn;
+use utoipa::ToSchema;
+
+use super::FailoverOperations;
+use super::outcome::NotDone;
+use super::producer::produce;
+use super::progress::Leg;
+use super::saved_topic::{self, with_origin};
+use super::steps::Steps;
+use crate::control::{ControlError, DeletedTopic, How, PlannedRecopy, Rescue};
+use comparison::Comparison;
+use restore::Restore;
+
+/// Begins the name of the topic for what a recopy has saved. No flow copies such a topic.
+const SAVED: &str = "__strait_saved.";
+
+/// A remote topic that is replaced by a new copy.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Recopied {
+    #[serde(flatten)]
+    deleted: DeletedTopic,
+    /// The records that only the remote topic has, and that are produced at the source.
+    restored_records: u64,
+    /// Its other records that the source lacks. Null if they are discarded without being counted.
+    saved_records: Option<u64>,
+    /// The topic at the target that has those. Null if there are none.
+    saved_topic: Option<String>,
+    /// The groups that have read restored records, and will read them again.
+    rereading_groups: Vec<String>,
+}
+
+impl FailoverOperations {
+    /// Deletes a remote topic, and copies the topic again from its beginning.
+    pub async fn recopy(
+        &self,
+        id: &str,
+        topic: &str,
+        rescue: Rescue,
+        how: &How,
+    ) -> Result<Recopied, ControlError> {
+        let control = &self.context.control;
+        let flow = control.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
+        let saves = rescue != Rescue::Discard;
+        self.check_replaceable(&flow, Some(topic), saves).await?;
+        let planned = control.plan_recopy((id, topic), rescue, how).await?;
+        // Two restores at once would produce each record twice.
+        let Ok(_alone) = self.lock_of(&format!("{id}/{topic}")).try_lock_owned() else {
+            return Err(ControlError::Conflict(format!("a recopy or restore of {topic} is still running")));
+        };
+        let was_changed = AtomicBool::new(false);
+        let rescued = Box::pin(self.rescue(&planned, rescue, &was_changed));
+        if how.dry_run {
+            return rescued.await;
+        }
+        let rescued = async {
+            let rescued = rescued.await?;
+            // A failover may have begun meanwhile.
+            self.check_replaceable(&flow, Some(topic), saves).await.map(|()| rescued)
+        };
+        control.recopy(&planned, how, rescued, &was_changed).await
+    }
+
+    async fn rescue(
+        &self,
+        PlannedRecopy { sides, deleted }: &PlannedRecopy,
+        rescue: Rescue,
+        was_changed: &AtomicBool,
+    ) -> Result<Recopied, ControlError> {
+        let mut recopied = Recopied {
+            deleted: deleted.clone(),
+            restored_records: 0,
+            saved_records: None,
+            saved_topic: None,
+            rereading_groups: Vec::new(),
+        };
+        if rescue == Rescue::Discard {
+            return Ok(recopied);
+        }
+        let (remote, steps) =
+            (&deleted.remote_topic, Steps::watching(self.context.clone(), &sides.flow.id(), &TopicSet::ALL));
+        let failed = |error: NotDone| ControlError::Unfinished(error.reason);
+        let unsaved = |error: NotDone| {
+            let otherwise =
+                if rescue == Rescue::Save { "; to delete them instead, add `--discard`" } else { "" };
+            ControlError::Unfinished(format!(
+                "failed to save the records that only {remote} has: {error}{otherwise}"
+            ))
+        };
+        let leg = Leg::new(&self.context, sides.flow.clone(), sides.source.clone(), sides.target.clone())
+            .map_err(failed)?;
+        let compared = Comparison::of(&leg, &deleted.topic).await.map_err(unsaved)?;
+        let count = |part: fn(&comparison::Partition) -> &OffsetSet| {
+            compared.partitions.iter().map(|one| part(one).count()).sum::<u64>()
+        };
+        let restore = match rescue {
+            Rescue::Restore => Some(Restore::plan(&steps, &leg, &compared).await?),
+            _ => None,
+        };
+        if let Some(restore) = &restore {
+            recopied.restored_records = count(|one| &one.surplus.restorable);
+            recopied.rereading_groups = restore.rereading_groups();
+        }
+        let saved_records = count(|one| &one.surplus.all) - recopied.restored_records;
+        recopied.saved_records = Some(saved_records);
+        recopied.saved_topic = (saved_records > 0).then(|| format!("{SAVED}{remote}"));
+        if deleted.dry_run {
+            return Ok(recopied);
+        }
+        if let Some(restore) = restore {
+            recopied.rereading_groups = restore.perform(was_changed).await.map_err(failed)?;
+        }
+        if let Some(name) = &recopied.saved_topic {
+            save(&steps, &leg, &compared, name, rescue).await.map_err(unsaved)?;
+        }
+        compared.check_standby_is_unchanged(&leg).await.map_err(unsaved)?;
+        let Recopied { restored_records, saved_topic, .. } = &recopied;
+        if restored_records + saved_records > 0 {
+            warn!(
+                flow = steps.id,
+                topic = remote,
+                restored_records,
+                saved_records,
+                saved_topic,
+                "kept the records that only the remote topic had"
+            );
+        }
+        Ok(recopied)
+    }
+}
+
+async fn save(
+    steps: &Steps,
+    leg: &Leg,
+    compared: &Comparison,
+    name: &str,
+    rescue: Rescue,
+) -> Result<(), NotDone> {
+    let (remote, findings) = (&compared.remote, &mut Findings::default());
+    let count =
+        saved_topic::ensure(steps, leg, (&remote.name, name), compared.partitions.len(), findings).await?;
+    for comparison::Partition { standby, standby_end, surplus, .. } in &compared.partitions {
+        let Some(first) = surplus.all.first() else { continue };
+        let (origin, destination) =
+            ((remote.name.clone(), standby.partition), (name.to_owned(), standby.partition % count));
+        let is_saved = |offset| {
+            surplus.all.contains(offset)
+                && !(rescue == Rescue::Restore && surplus.restorable.contains(offset))
+        };
+        let saved = |record: Record| Ok(is_saved(record.offset).then(|| with_origin(record, &origin)));
+        produce(steps, (standby, first..*standby_end), (&leg.flow.target, &destination), saved).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! The two commands for a topic whose copy has records that the source lacks.
+
+use serde_json::json;
+use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::{admin, groups, topic};
+
+use super::Site;
+
+const SAVED: &str = "__strait_saved.east.orders";
+
+/// Its ten orders are copied, and `billing` has read seven of them.
+fn copied(flow: &str) -> Site {
+    let site = Site::running(&format!("refresh_interval_ms = 1000\ngroup_interval_ms = 500\n{flow}"));
+    site.wait_for_records("east.orders", 10);
+    groups::commit(&site.east, "billing", &[("orders", 0, 7)]).expect("committed");
+    site.wait_for("status east--west groups --group billing -o csv", "orders,0,east.orders,7,7,exact,synced");
+    site
+}
+
+fn recreate(site: &Site, partitions: i32) {
+    admin::delete(&site.east, "orders").expect("deleted");
+    topic::create(&site.east, "orders", partitions, &[]).expect("a topic");
+    fill(&site.east, "orders", "new", 0..3);
+    site.wait_for("status east--west partitions -o csv", "recreated");
+}
+
+/// Both sides have these orders, also after one more, and nothing is left to accept.
+#[track_caller]
+fn assert_equal(site: &Site, mut orders: Vec<String>) {
+    fill(&site.east, "orders", "last", 0..1);
+    orders.extend(expected("last", 0..1));
+    site.expect("flow wait east--west --timeout 120s", 0, &["has caught up"]);
+    assert_eq!(values(&site.east, "orders").expect("records"), orders);
+    assert_eq!(values(&site.west, "east.orders").expect("records"), orders);
+    site.wait_for("status", " protected");
+}
+
+#[test]
+fn a_recreated_topic_stops_and_a_recopy_saves_its_history() {
+    let site = copied("");
+    recreate(&site, 2);
+    site.wait_for("status -o json", "`strait repair restore east--west orders`");
+    site.expect(
+        "repair recopy orders --dry-run -o csv",
+        0,
+        &[&format!("orders,east.orders,2,10,3,10,{SAVED}")],
+    );
+    assert_eq!(values(&site.west, "east.orders").expect("records"), expected("record", 0..10));
+    site.expect("repair recopy orders --yes", 0, &[SAVED]);
+    assert_eq!(values(&site.west, SAVED).expect("records"), expected("record", 0..10));
+    assert_equal(&site, expected("new", 0..3));
+}
+
+#[test]
+fn a_recopy_saves_nothing_that_the_source_has_or_that_is_discarded() {
+    let site = copied("");
+    site.expect("repair restore orders --yes", 5, &["no history that east has lost"]);
+    assert_eq!(site.json("repair recopy orders --yes")["topics"][0]["saved_records"], 0);
+    site.wait_for_records("east.orders", 10);
+    fill(&site.west, "east.orders", "stray", 0..1);
+    assert_eq!(site.json("repair recopy orders --discard --yes")["topics"][0]["saved_records"], json!(null));
+    assert_equal(&site, expected("record", 0..10));
+    assert!(!topic::names(&site.west).expect("topics").contains(SAVED));
+}
+
+#[test]
+fn a_deleted_topic_is_restored_with_its_configs_and_groups() {
+    for flow in ["", "offsets = \"same\""] {
+        let site = copied(flow);
+        admin::configure(&site.west, "east.orders", &[("segment.ms", "77777777")]).expect("configured");
+        admin::delete(&site.east, "orders").expect("deleted");
+        site.wait_for("status east--west topics --state orphaned -o csv", "orders,east.orders,orphaned");
+        site.expect("repair recopy orders --yes", 4, &["`strait repair restore east--west orders`"]);
+        site.expect("repair restore orders --dry-run -o csv", 0, &["orders,east.orders,10,0"]);
+        assert!(!topic::names(&site.east).expect("topics").contains("orders"));
+        site.expect("repair restore orders --yes", 0, &[]);
+        assert_equal(&site, expected("record", 0..10));
+        assert_eq!(admin::configs(&site.east, "orders").expect("configs")["segment.ms"], "77777777");
+        assert_eq!(topic::ends(&site.east, "orders").expect("ends").len(), 2);
+        site.wait_for(
+            "status east--west groups --group billing -o csv",
+            "orders,0,east.orders,7,7,exact,synced",
+        );
+    }
+}
+
+#[test]
+fn history_is_restored_behind_new_records_and_no_group_skips_one() {
+    let site = copied("");
+    groups::commit(&site.east, "audit", &[("orders", 0, 4)]).expect("committed");
+    site.wait_for("status east--west groups --group audit -o csv", "orders,0,east.orders,4,4,exact,synced");
+    recreate(&site, 2);
+    groups::commit(&site.east, "billing", &[("orders", 0, 3)]).expect("committed");
+    groups::commit(&site.east, "audit", &[("orders", 0, 1)]).expect("committed");
+    assert_eq!(site.json("repair restore orders --yes")["topics"][0]["rereading_groups"], json!(["audit"]));
+    assert_equal(&site, [expected("new", 0..3), expected("record", 0..10)].concat());
+    for (group, offset) in [("billing", 3 + 7), ("audit", 1)] {
+        let committed = groups::committed(&site.east, group, &[("orders", 0)]).expect("offsets");
+        assert_eq!(Vec::from_iter(committed.into_values()), [offset], "{group}");
+    }
+}
+
+#[test]
+fn a_group_that_only_the_standby_has_is_a_difference() {
+    let site = copied("");
+    groups::commit(&site.west, "analytics", &[("east.orders", 0, 2)]).expect("committed");
+    let listed = site.expect("status differences -o csv", 0, &["group/analytics/orders"]);
+    assert!(!listed.contains("group/billing"), "{listed}");
+}
