@@ -23,6 +23,11 @@ fn histories_with_schemas_have_no_failure() {
 }
 
 #[test]
+fn histories_with_restored_topics_have_no_failure() {
+    run(&["search", "--first", "6000000", "--count", "4"]);
+}
+
+#[test]
 fn histories_with_workers_at_two_sites_have_no_failure() {
     run(&["search", "--first", "8000000", "--count", "2"]);
 }

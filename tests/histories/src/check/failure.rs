@@ -45,6 +45,8 @@ pub(crate) enum Symptom {
     DeletedTopicReturned,
     /// A copy was removed from the target, although nobody had deleted its record.
     CopyDeleted,
+    /// A recopy or a restore has deleted a record that is now neither at the source nor saved.
+    RepairDestroyedRecord,
     /// A flow follows deletions, and the target keeps a deleted record without a word.
     DeletionNotFollowed,
     /// Clients were moved to a cluster that has records which they had deleted.

@@ -175,6 +175,7 @@ impl BeforeMove {
             // A gateway's producer sends an unacknowledged record again, to the target.
             .filter(|&(id, offset)| {
                 facts.records[id].log.site != self.asked.flow.target
+                    || facts.records[id].restored_at == Some(log.site)
                     || facts.gateways.has_arrived(id, log.site, offset)
             })
             .count();

@@ -635,7 +635,10 @@ impl Drawer {
     }
 
     fn control_topic(&mut self) {
-        let command = if self.chance(35) { TopicCommand::Recopy } else { self.pick(TopicCommand::VARIANTS) };
+        let others = Vec::from_iter(
+            TopicCommand::VARIANTS.iter().copied().filter(|one| *one != TopicCommand::Restore),
+        );
+        let command = if self.chance(35) { TopicCommand::Recopy } else { self.pick(&others) };
         let (flow, topic) = (self.flow(), self.topic());
         self.command(Command::Topic { flow, topic, command });
     }

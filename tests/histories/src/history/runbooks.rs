@@ -23,6 +23,8 @@ const FIRST_SINGLE_FAILOVER_SEED: u64 = 3_000_000;
 const FIRST_RESTORE_SEED: u64 = 4_000_000;
 /// From this seed on, the runbooks move whole flows between clusters that have Schema Registries.
 const FIRST_SCHEMA_SEED: u64 = 5_000_000;
+/// From this seed on, applications delete a topic by mistake before each runbook, and the operator makes both sides equal again.
+const FIRST_MISTAKE_SEED: u64 = 6_000_000;
 const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
@@ -41,7 +43,8 @@ struct Operator {
 /// Keeps only the first flow of the setup.
 pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
     setup.flows.truncate(1);
-    let has_schemas = seed >= FIRST_SCHEMA_SEED;
+    let has_mistakes = seed >= FIRST_MISTAKE_SEED;
+    let has_schemas = seed >= FIRST_SCHEMA_SEED && !has_mistakes;
     if has_schemas {
         let translates = random.bool();
         let dialects =
@@ -56,7 +59,7 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         random,
         flow: flow.pair,
         has_moved: false,
-        is_extended: seed >= FIRST_EXTENDED_SEED && !has_schemas,
+        is_extended: (FIRST_EXTENDED_SEED..FIRST_SCHEMA_SEED).contains(&seed),
         elsewhere: BTreeSet::new(),
         steps: vec![Step::Wait { seconds: 3 }],
     };
@@ -66,13 +69,16 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
             CATCH_UP,
             Step::Application(Action::PurgeSchema),
         ]);
-    } else if seed >= FIRST_RESTORE_SEED {
+    } else if seed >= FIRST_RESTORE_SEED && !has_mistakes {
         operator.restore_after_moves(runbooks - 2);
         return History { seed, setup, prelude: Vec::new(), steps: operator.steps };
     }
     for _ in 0..runbooks {
         operator.let_applications_work();
         operator.steps.push(CATCH_UP);
+        if has_mistakes && operator.flow == setup.flows[0].pair {
+            operator.repair_deleted_topic();
+        }
         while operator.is_extended && operator.steps.len() < MOST_STEPS && operator.random.bool() {
             operator.move_single_topic();
         }
@@ -118,6 +124,20 @@ impl Operator {
                     .map(Step::Application),
             );
         }
+    }
+
+    fn repair_deleted_topic(&mut self) {
+        let topic = pick(&mut self.random, &[Topic::Events, Topic::Orders, Topic::Prices]);
+        self.steps.extend([Step::Application(Action::DeleteTopic(topic)), CATCH_UP]);
+        let mut command = TopicCommand::Restore;
+        if self.random.bool() {
+            let write = Write { topic, count: 6, records: Records::Plain, over_seconds: 0, at: None };
+            self.steps.extend([Step::Application(Action::Write(write)), CATCH_UP]);
+            command = pick(&mut self.random, &[TopicCommand::Restore, TopicCommand::Recopy]);
+        }
+        self.steps.push(Step::Operator(Command::Topic { flow: self.flow, topic, command }));
+        self.let_applications_work();
+        self.steps.push(CATCH_UP);
     }
 
     fn faults(&mut self, faults: impl IntoIterator<Item = Fault>) {

@@ -58,7 +58,11 @@ pub(crate) enum Topic {
 impl Topic {
     /// The topic of which `name` is the original or a remote topic.
     pub(crate) fn named(name: &str) -> Option<Self> {
-        let is_copy = |topic: &Self| name.contains(&topic.to_string()) && !name.contains(".unsent");
+        let is_copy = |topic: &Self| {
+            name.contains(&topic.to_string())
+                && !name.contains(".unsent")
+                && !name.starts_with("__strait_saved.")
+        };
         Self::VARIANTS.iter().copied().find(is_copy)
     }
 

@@ -150,6 +150,8 @@ pub(crate) enum TopicCommand {
     Skip,
     ResetToEarliest,
     ResetToLatest,
+    /// It needs a topic whose logs have parted, so only a runbook draws it.
+    Restore,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

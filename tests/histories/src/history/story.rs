@@ -217,7 +217,7 @@ impl Display for Command {
                 TopicCommand::Add | TopicCommand::Remove => {
                     write!(f, "$ strait flow update {flow} --{command}-topic {topic}")
                 }
-                TopicCommand::Recopy | TopicCommand::Prune => {
+                TopicCommand::Recopy | TopicCommand::Restore | TopicCommand::Prune => {
                     write!(f, "$ strait repair {command} {flow} {topic}")
                 }
             },

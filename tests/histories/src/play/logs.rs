@@ -26,9 +26,17 @@ const STATE_TOPIC: &str = "__strait_state";
 const HOLE_KEY: &[u8] = b"\xc0\xc0\xc0\xc0\xc0strait.hole";
 
 pub(super) async fn read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
+    read_logs_named(admin, site, |name| Topic::named(name).is_some()).await
+}
+
+pub(super) async fn read_logs_named(
+    admin: &Cluster,
+    site: Site,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<BTreeMap<LogId, Log>> {
     let mut attempt = 1;
     loop {
-        match try_read_logs(admin, site).await {
+        match try_read_logs(admin, site, &is_wanted).await {
             Err(_) if attempt < ATTEMPTS => tokio::time::sleep(Duration::from_millis(100)).await,
             result => return result.with_context(|| format!("failed to read the logs of {site}")),
         }
@@ -36,9 +44,13 @@ pub(super) async fn read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<Lo
     }
 }
 
-async fn try_read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
+async fn try_read_logs(
+    admin: &Cluster,
+    site: Site,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<BTreeMap<LogId, Log>> {
     let metadata = admin.refresh(None).await?;
-    let topics = metadata.topics.values().filter(|topic| Topic::named(&topic.name).is_some());
+    let topics = metadata.topics.values().filter(|topic| is_wanted(&topic.name));
     let partitions: Vec<TopicPartition> =
         topics.flat_map(|topic| topic.partitions.keys().map(|index| (topic.name.clone(), *index))).collect();
     let mut logs = BTreeMap::new();

@@ -15,6 +15,7 @@ mod observer;
 mod operations;
 mod operator;
 mod remedies;
+mod rescue;
 mod rest;
 mod schemas;
 mod settle;

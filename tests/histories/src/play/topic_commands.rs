@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::rescue::Before;
 use super::rest::Answer;
 use super::stage::Stage;
 use crate::check::{Circumstance, Facts, written_name};
@@ -31,19 +32,30 @@ pub(super) async fn change_topic(
         Add => ("add", Value::Null, None),
         Limit => ("limit", json!({ "rate_limit_bytes": 50_000 }), None),
         Recopy => ("recopy", Value::Null, None),
+        Restore => ("restore", Value::Null, None),
         Prune => ("prune", Value::Null, None),
         Skip => ("skip?reason=test", json!({ "partition": 0 }), None),
         ResetToEarliest => ("reset", json!({ "to": "earliest" }), None),
         ResetToLatest => ("reset", json!({ "to": "latest" }), None),
     };
     let name = source_name(&stage.facts(), flow, topic);
+    let before =
+        if matches!(command, Recopy | Restore) { Before::read(stage, flow, topic).await } else { None };
     let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
+    if let Some((before, remote)) =
+        before.zip(answer.as_ref().ok().and_then(|answer| answer["remote_topic"].as_str()))
+    {
+        let failure = before.judge(stage, remote, command == Restore).await;
+        // A failure that ends the history does so at the next look.
+        drop(stage.fail(failure));
+    }
     if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
         let facts = &mut *stage.facts();
         if command == ResetToEarliest {
             facts.topic(topic).reset_at = Some(stage.now());
         }
-        let (is_latest, is_deleted) = (facts.has(Circumstance::Latest), matches!(command, Recopy | Prune));
+        let (is_latest, is_deleted) =
+            (facts.has(Circumstance::Latest), matches!(command, Recopy | Restore | Prune));
         facts.circumstances.insert(if is_deleted || verb == "reset" || command == Skip {
             Circumstance::Recopy
         } else {
@@ -69,7 +81,7 @@ pub(super) async fn change_topic(
     // The manual says that a recopy which does not finish leaves the topic paused.
     let is_left_paused = answer.as_ref().is_err_and(|problem| {
         (problem.contains("`strait flow resume ") && problem.contains(" --topic "))
-            || command == Recopy && problem.starts_with("timeout")
+            || matches!(command, Recopy | Restore) && problem.starts_with("timeout")
     });
     (answer, undo.or(is_left_paused.then_some(Resume)).map(|command| Command::Topic { flow, topic, command }))
 }

@@ -95,6 +95,8 @@ pub(crate) struct Written {
     pub(crate) may_repeat: bool,
     /// An operator has asked for it to be produced again at this cluster, which lacked it.
     pub(crate) replayed_at: Option<Site>,
+    /// A restore has produced it again in a log of this cluster, as an application would.
+    pub(crate) restored_at: Option<Site>,
     /// The clusters at which nobody wants it, or which have lost it while they were active.
     pub(crate) not_expected_at: BTreeSet<Site>,
     /// The clusters that had it when their log was deleted on purpose.
@@ -128,6 +130,7 @@ impl Written {
             may_vanish,
             may_repeat,
             replayed_at: None,
+            restored_at: None,
             not_expected_at,
             deleted_at: BTreeSet::new(),
             destroyed_at: BTreeSet::new(),

@@ -290,6 +290,22 @@ impl Facts {
         self.stay += 1;
     }
 
+    /// An operator has had these records produced again where applications work, so every copy must have them again.
+    pub(crate) fn restore_topic(
+        &mut self,
+        topic: Topic,
+        site: Site,
+        restored: &BTreeSet<RecordId>,
+        now: Duration,
+    ) {
+        self.note_created(topic, now);
+        for id in restored {
+            let record = &mut self.records[*id];
+            (record.is_deleted, record.restored_at) = (false, Some(site));
+            record.not_expected_at.remove(&site);
+        }
+    }
+
     /// A cluster may lose any of its records of this topic, so that their offsets can be used again.
     pub(crate) fn note_lost(&mut self, site: Site, topic: Topic) {
         self.each_record(Some(topic), |record| {

@@ -7,6 +7,7 @@ mod moves;
 mod offsets;
 mod permissions;
 mod records;
+mod rescue;
 mod verdict;
 
 use std::time::Duration;

@@ -1,0 +1,32 @@
+//! What a recopy or a restore deletes at the standby is kept elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Facts, Failure, Log, LogId, RecordId, Symptom};
+
+pub(crate) struct Rescued {
+    /// The logs of the remote topic before the command.
+    pub(crate) deleted: BTreeMap<LogId, Log>,
+    /// What the source had before the command or after it.
+    pub(crate) at_source: BTreeSet<RecordId>,
+    pub(crate) saved: BTreeSet<RecordId>,
+}
+
+/// A restore must give the source the records of a topic that applications have deleted, instead of only saving them.
+pub(crate) fn check_rescue(facts: &Facts, rescued: &Rescued, is_restore: bool) -> Option<Failure> {
+    rescued.deleted.iter().find_map(|(id, log)| {
+        let records = Vec::from_iter(log.records());
+        let destroyed = records.iter().enumerate().find(|(index, id)| {
+            let (record, is_compacted) = (&facts.records[**id], facts.records[**id].topic.is_compacted());
+            // The log cleaner may remove these at any time.
+            let is_outdated = is_compacted
+                && (record.is_tombstone
+                    || records[index + 1..].iter().any(|later| facts.records[*later].key == record.key));
+            let may_be_saved = !is_restore || !record.is_deleted || is_compacted;
+            !(is_outdated || rescued.at_source.contains(id) || may_be_saved && rescued.saved.contains(id))
+        });
+        let detail =
+            format!("{id} was deleted with {}, which the source lacks", facts.describe(*destroyed?.1));
+        Some(Failure::new(Symptom::RepairDestroyedRecord, detail))
+    })
+}

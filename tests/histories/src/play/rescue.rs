@@ -1,0 +1,58 @@
+//! A recopy and a restore destroy no record: what the remote topic had is at the source afterwards, or in the topic for saved records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::logs::read_logs_named;
+use super::stage::Stage;
+use crate::check::{Failure, Log, LogId, RecordId, Rescued, check_rescue};
+use crate::history::{Pair, Site, Topic};
+
+/// The logs of a topic just before such a command.
+pub(super) struct Before {
+    flow: Pair,
+    topic: Topic,
+    at_source: BTreeSet<RecordId>,
+    at_target: BTreeMap<LogId, Log>,
+}
+
+/// `None` if the cluster is down, or the logs change too quickly.
+async fn logs_at(
+    stage: &Stage,
+    site: Site,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Option<BTreeMap<LogId, Log>> {
+    read_logs_named(stage.world.admin(site)?, site, is_wanted).await.ok()
+}
+
+async fn records_at(
+    stage: &Stage,
+    site: Site,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Option<BTreeSet<RecordId>> {
+    Some(logs_at(stage, site, is_wanted).await?.values().flat_map(Log::records).collect())
+}
+
+impl Before {
+    pub(super) async fn read(stage: &Stage, flow: Pair, topic: Topic) -> Option<Self> {
+        let is_of_topic = |name: &str| Topic::named(name) == Some(topic);
+        let at_source = records_at(stage, flow.source, is_of_topic).await?;
+        Some(Self { flow, topic, at_source, at_target: logs_at(stage, flow.target, is_of_topic).await? })
+    }
+
+    /// The command has deleted the `remote` topic.
+    pub(super) async fn judge(self, stage: &Stage, remote: &str, is_restore: bool) -> Option<Failure> {
+        let Self { flow, topic, at_source, mut at_target } = self;
+        at_target.retain(|log, _| log.name == remote);
+        let rescued = Rescued {
+            deleted: at_target,
+            at_source: &at_source
+                | &records_at(stage, flow.source, |name| Topic::named(name) == Some(topic)).await?,
+            saved: records_at(stage, flow.target, |name| name == format!("__strait_saved.{remote}")).await?,
+        };
+        let facts = &mut *stage.facts();
+        if is_restore {
+            facts.restore_topic(topic, flow.source, &(&rescued.at_source - &at_source), stage.now());
+        }
+        check_rescue(facts, &rescued, is_restore)
+    }
+}
