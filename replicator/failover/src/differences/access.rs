@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use strait_replicator_core::acl_plan::{Permission, TopicAcl};
+use strait_replicator_core::acl_plan::{PatternType, Permission, TopicAcl};
 
 use super::{Difference, Kind, State, because};
 use crate::permissions::{Login, MissingAcl, Right};
@@ -88,7 +88,8 @@ fn surplus_acl(
     TopicAcl { topics, principal, host, operation, permission }: &TopicAcl,
 ) -> Difference {
     let (active, standby, operation) = (&facts.source.alias, &facts.target.alias, operation.to_string());
-    let resource = format!("topic{}:{}", if topics.prefix().is_some() { "-prefix" } else { "" }, topics.name);
+    let resource =
+        format!("topic{}:{}", if topics.kind == PatternType::Prefixed { "-prefix" } else { "" }, topics.name);
     let (word, state, fix) = match permission {
         Permission::Allow => ("ALLOW", State::LeftOut, String::new()),
         Permission::Deny => {

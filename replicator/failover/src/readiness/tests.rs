@@ -316,7 +316,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
         (
             Check::RemoteTopics,
-            Warning,
+            Failure,
             "orders has retention.bytes=-1 at east",
             "--set retention.bytes=-1",
             |facts| {
