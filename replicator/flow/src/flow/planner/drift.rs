@@ -14,6 +14,8 @@ use crate::status::{ConfigState, ConfigStatus, ConfigsStatus};
 /// Rows kept in memory; the totals count all.
 const ROWS: usize = 10_000;
 
+const RECREATED: &str =
+    "the source topic was recreated, and its copy keeps the configs of the earlier one for now";
 const ORIGINAL: &str = "the target has an original topic, which keeps its own value";
 
 /// What was found before settings are written.
@@ -65,7 +67,7 @@ impl Planner {
             _ if is_written => ConfigState::Written,
             DriftKind::Unsettled if !self.context.flow.sync_topic_configs => ConfigState::Off,
             DriftKind::Unsettled => {
-                reason.push_str(ORIGINAL);
+                reason.push_str(if self.recreated.keeps(remote) { RECREATED } else { ORIGINAL });
                 ConfigState::Excluded
             }
             DriftKind::Excluded => ConfigState::Excluded,

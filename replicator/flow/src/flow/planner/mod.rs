@@ -32,6 +32,8 @@ mod pacing;
 mod positions;
 // Remote topics in the state topic.
 mod remote_topics;
+// Copies that keep their configs, because their source topic was recreated.
+mod recreated;
 // How much one request may ask for.
 mod requests;
 // Which topics are copied.
@@ -209,6 +211,7 @@ pub(super) struct Planner {
     copied_ahead: CopiedAhead,
     with_copies: TopicsWithCopies,
     succession: Succession,
+    recreated: recreated::RecreatedTopics,
     hidden: Option<HiddenTopics>,
 }
 
@@ -252,6 +255,7 @@ impl Planner {
             copied_ahead: CopiedAhead::default(),
             with_copies: TopicsWithCopies::default(),
             succession: Succession::default(),
+            recreated: recreated::RecreatedTopics::default(),
             hidden: None,
         }
     }
@@ -370,6 +374,7 @@ impl Planner {
             // With each reading what the target did not change is tried again, and what was changed is compared.
             && (Arc::ptr_eq(planned, &listing) || self.unmade.is_empty() && is_compared)
             && !is_urgent
+            && !self.recreated.needs_look()
             && !self.held.values().any(Held::needs_look)
             && (*is_complete && self.held.is_empty() || at.elapsed() < listing.interval(&self.context.flow))
         {

@@ -39,6 +39,8 @@ impl Planner {
         if !is_first {
             return Ok(Vec::new());
         }
+        self.look_for_recreated(listing);
+        requests.alter.retain(|remote, _| !self.recreated.keeps(remote));
         let drift = self.find_drift(listing, &requests.alter);
         self.unmade.retain(&requests.alter.keys().cloned().collect());
         requests.create.retain(|topic| !self.withheld.contains_key(&topic.name));
