@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use strait_replicator_core::acl_plan::{Operation, Permission, TopicAcl, TopicPattern};
+use strait_replicator_core::acl_plan::{EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
 pub use keys::{AsideKeys, TooLarge};
 pub use replay::Replay;
@@ -191,11 +191,26 @@ pub fn acls_for_saved(
     // A cluster may let everybody use a topic that has no ACL.
     let placeholder =
         (!wanted.is_empty() && has.is_empty()).then(|| TopicAcl::placeholder(TopicPattern::literal(saved)));
+    // A pattern may let others read the saved records, but not the remote topic.
+    let reads =
+        |acl: &&TopicAcl| acl.permission == Permission::Allow && acl.operation.grants(Operation::READ);
+    let readers = BTreeSet::from_iter(wanted.iter().filter(reads).map(|acl| acl.principal.clone()));
+    let others = has.iter().filter(reads).filter(|acl| {
+        let may_read_remote = readers.contains(&acl.principal) || readers.contains(EVERYBODY);
+        !wanted.is_empty()
+            && !may_read_remote
+            && ![own, Some(EVERYBODY)].contains(&Some(acl.principal.as_str()))
+    });
+    let denials = Vec::from_iter(others.map(|acl| TopicAcl {
+        operation: Operation::READ,
+        permission: Permission::Deny,
+        ..acl.clone()
+    }));
     wanted.retain(|acl| match acl.permission {
         Permission::Deny => acl.operation != Operation::WRITE && !acl.is_placeholder(),
         Permission::Allow => Some(acl.principal.as_str()) == own,
     });
-    wanted.extend(placeholder);
+    wanted.extend(placeholder.into_iter().chain(denials));
     &wanted - &has
 }
 

@@ -140,6 +140,10 @@ fn saved_records_are_no_more_open_than_their_remote_topic() {
         (vec![acl(remote, "shop", allow), closed.clone()], vec![]),
         (vec![acl(remote, "strait", allow)], vec![closed, acl(saved, "strait", allow)]),
         (vec![acl(wide, "shop", allow), acl(wide, "strait", allow)], vec![]),
+        (
+            vec![acl(remote, "shop", allow), acl(&TopicPattern::prefixed("orders."), "guest", allow)],
+            vec![TopicAcl { operation: Operation::READ, ..acl(saved, "guest", deny) }],
+        ),
         (vec![acl(wide, "*", allow), acl(remote, "guest", deny)], vec![acl(saved, "guest", deny)]),
     ] {
         let found = acls_for_saved(
