@@ -105,6 +105,10 @@ fn losses(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
             STRAY_RECORDS => {
                 format!("Stop the producer that writes at {}, and save its records. Then", flow.target)
             }
+            "kept_at_target" if flow.recopyable_topics.contains(topic) => format!(
+                "Give {} these records with `strait repair restore {id} {topic}`, repair the copy with `strait repair recopy {id} {topic}`, or",
+                flow.source
+            ),
             _ if flow.recopyable_topics.contains(topic) => {
                 format!("Repair the copy with `strait repair recopy {id} {topic}`, or")
             }

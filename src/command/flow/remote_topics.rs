@@ -68,10 +68,13 @@ impl Deletion<'_> {
                     "the saved records are in {saved} at the target; delete that topic when you are done"
                 ));
             }
-            output::tell(&format!(
-                "the new copy has begun; `strait flow wait {}` shows its progress",
-                self.flow
-            ));
+            let flow = self.flow;
+            output::tell(&match answer["topics"][0]["stays_paused"] == true {
+                true => format!(
+                    "the topic has no copy while it is paused; run `strait flow resume {flow} --topic {topic}`"
+                ),
+                false => format!("the new copy has begun; `strait flow wait {flow}` shows its progress"),
+            });
         }
         Ok(())
     }

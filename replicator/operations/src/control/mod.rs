@@ -81,7 +81,7 @@ pub(crate) use placements::{OPERATION, SWITCH_POINT, WAITING};
 pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::{DeletedTopic, Rescue};
-pub(crate) use remote_topics::{PlannedRecopy, advice_if_move_is_stuck};
+pub(crate) use remote_topics::{PlannedRecopy, Sides, advice_if_move_is_stuck};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 use strait_failover::operation::Operation;

@@ -1,15 +1,17 @@
 //! Deletes remote topics: to copy a topic again from its beginning, or because the source no longer has it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic};
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic, TopicConfigChange};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_core::topic_plan::{ConfigOrigin, is_of_one_cluster};
 use strait_replicator_flow::configuration::{Flow, OnLoss, Start};
+use strait_replicator_flow::flow::config_entry;
 use strait_replicator_flow::status::{FlowStatus, TopicState};
 use tokio::time::sleep;
 use tracing::warn;
@@ -145,9 +147,13 @@ impl Control {
         })?;
         // Only the edit has read the newest settings. What seemed to be a pause may have been a step of another daemon's recopy.
         let was_paused = pause.kind == ChangeKind::Unchanged;
+        let mut own_configs = BTreeMap::new();
         let deleted = async {
             self.wait_until_paused(id, topic).await?;
             let rescued = rescue.await?;
+            if self.is_derived(id) {
+                own_configs = sides.configs_set_on(remote).await?;
+            }
             delete(sides, planned, how).await.map(|()| rescued)
         };
         let deleted = deleted.await;
@@ -159,7 +165,7 @@ impl Control {
             )));
         }
         if deleted.is_ok() {
-            self.start_over(sides, topic, remote, how).await.map_err(|error| {
+            self.start_over(sides, (topic, remote), own_configs, how).await.map_err(|error| {
                 ControlError::Unfinished(format!(
                     "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow resume {id} --topic {topic}`"
                 ))
@@ -214,13 +220,11 @@ impl Control {
         let id = flow.id();
         let conflict =
             |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
-        if self.is_derived(&id) {
-            let (opposite, home) = (flow.reversed().id(), &flow.target);
-            let otherwise = advice_if_move_is_stuck(flow, status, topic);
+        let (is_way_back, saves) = (self.is_derived(&id), rescue != Rescue::Discard);
+        if is_way_back && !saves {
             return conflict(&format!(
-                "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
-                 unless clients work there, and then recopy the topic with the flow {opposite}{otherwise}. An open loss stops that move, \
-                 so look at `strait status {id} losses`, and run `strait repair accept {id} {topic}` first"
+                "flow {id} copies back to the original topic at {}, whose own records must be saved; run the command without `--discard`",
+                flow.target
             ));
         }
         if flow.paused {
@@ -238,7 +242,13 @@ impl Control {
         let copied = status.partitions.iter().map(|one| (&one.topic, &one.remote_topic));
         let orphans = status.not_copied.iter().filter(|one| one.state == TopicState::Orphaned);
         let mut known = copied.chain(orphans.map(|one| (&one.topic, &one.remote_topic)));
-        let Some((_, remote)) = known.find(|(name, _)| *name == topic && is_selected) else {
+        let configured = policy.map(|policy| policy.remote_topic(flow.name_of_source(), topic));
+        // The flow knows no topic of a source that was replaced by an empty cluster.
+        let unknown = configured
+            .as_ref()
+            .filter(|_| rescue == Rescue::Restore && self.configuration().worker_group.is_empty());
+        let remote = known.find(|(name, _)| *name == topic).map(|(_, remote)| remote).or(unknown);
+        let Some(remote) = remote.filter(|_| is_selected) else {
             if is_selected && !self.configuration().worker_group.is_empty() {
                 return conflict(&format!(
                     "its copy is not running on this instance; send the request to a worker on which `strait status {id} partitions` lists the topic"
@@ -248,8 +258,7 @@ impl Control {
                 "flow {id} does not copy a topic `{topic}` on this daemon"
             )));
         };
-        let configured = policy.map(|policy| policy.remote_topic(flow.name_of_source(), topic));
-        if configured.is_some_and(|configured| configured != *remote) {
+        if configured.as_ref().is_some_and(|configured| configured != remote) {
             return conflict("its remote name has just changed; try again when the flow has restarted");
         }
         if !flow.has_producer_id() && flow.on_truncated == OnLoss::Stop {
@@ -270,7 +279,7 @@ impl Control {
         let way_back = self.wanted(&reverse);
         let serves_other_topics = self.wanted(&flow.id()).split().is_some_and(|moved| !moved.contains(topic));
         let is_at_rest = (way_back.is_held || serves_other_topics)
-            && (way_back.is_settled_way_back() || way_back.is_derived && rescue != Rescue::Discard);
+            && (way_back.is_settled_way_back() || saves && (way_back.is_derived || is_way_back));
         flows.retain(|other| !is_at_rest || other.id() != reverse);
         if self.flow(&reverse).is_some() && !is_at_rest && remote == topic {
             if way_back.is_derived && !way_back.is_settled_way_back() {
@@ -362,12 +371,13 @@ impl Control {
         in_time(step_wait().until(is_paused).await, "the topic was not paused")
     }
 
-    /// Moves all partitions to the beginning of the source, once the flow has created the remote topic again.
+    /// Moves all partitions to the beginning of the source, once the flow has created the remote topic again. An original topic gets
+    /// its `own_configs` back, of which a flow copies only some.
     async fn start_over(
         &self,
         sides: &Sides,
-        topic: &str,
-        remote: &str,
+        (topic, remote): (&str, &str),
+        own_configs: BTreeMap<String, String>,
         how: &How,
     ) -> Result<(), ControlError> {
         let (flow, id) = (&sides.flow, sides.flow.id());
@@ -377,6 +387,7 @@ impl Control {
         while !is_recreated(&sides.target, remote, topic.partitions.len()).await {
             in_time(wait.pause().await, "the flow did not create an empty remote topic")?;
         }
+        sides.set_missing_configs(remote, own_configs).await?;
         let numbers: Vec<i32> = topic.partitions.keys().copied().collect();
         let begins =
             offsets(&sides.source, flow, (&topic.name, &numbers), ResetTo::Start(Start::Earliest)).await?;
@@ -403,6 +414,39 @@ impl Control {
 }
 
 impl Sides {
+    /// The configs that are set on a topic of the target.
+    pub(crate) async fn configs_set_on(&self, topic: &str) -> Result<BTreeMap<String, String>, ControlError> {
+        let failed =
+            |error: String| self.target_failed(&format!("failed to read the configs of {topic}: {error}"));
+        let described = self.target.describe_topic_configs(&[topic.to_owned()]).await;
+        let mut set = BTreeMap::new();
+        for (_, configs) in described.map_err(|error| failed(error.to_string()))? {
+            let entries = configs.map_err(|error| failed(error.to_string()))?.into_iter().map(config_entry);
+            let entries = entries
+                .filter(|entry| entry.origin == ConfigOrigin::Topic && !is_of_one_cluster(&entry.name));
+            set.extend(entries.filter_map(|entry| Some((entry.name, entry.value?))));
+        }
+        Ok(set)
+    }
+
+    async fn set_missing_configs(
+        &self,
+        topic: &str,
+        mut set: BTreeMap<String, String>,
+    ) -> Result<(), ControlError> {
+        if set.is_empty() {
+            return Ok(());
+        }
+        let present = self.configs_set_on(topic).await?;
+        set.retain(|name, _| !present.contains_key(name));
+        let failed =
+            |error: String| self.target_failed(&format!("failed to set {set:?} on {topic}: {error}"));
+        let change = TopicConfigChange { topic: topic.to_owned(), set: set.clone(), delete: Vec::new() };
+        let results = self.target.incremental_alter_configs(&[change], false).await;
+        let mut results = results.map_err(|error| failed(error.to_string()))?.into_iter();
+        results.try_for_each(|(_, result)| result).map_err(|error| failed(error.to_string()))
+    }
+
     fn source_failed(&self, reason: String) -> ControlError {
         ControlError::Source { alias: self.flow.source.clone(), reason }
     }

@@ -213,7 +213,7 @@ impl FailoverOperations {
         self.check_replaceable(flow, topic, false).await
     }
 
-    /// The same for a caller that `saves` what only the copy has. It need not wait for a move back if a failover has brought clients home.
+    /// The same for a caller that `saves` what only the copy has. It need not wait for a move back.
     pub(super) async fn check_replaceable(
         &self,
         flow: &Flow,
@@ -224,9 +224,16 @@ impl FailoverOperations {
         self.context.control.read_documents_at(&flow.target, &id).await?;
         let placement = self.context.control.placement(flow).ok().flatten();
         let has_stayed = placement.as_ref().zip(topic).is_some_and(|(placement, topic)| {
-            placement.home() == flow.source
-                && placement.writes_at(Some(topic)) == Some(&flow.source)
-                && (!placement.is_left(&flow.target) || saves && !placement.lacks_copy_at(&flow.target))
+            let is_at_home = placement.home() == flow.source;
+            let is_standby = match saves {
+                true => {
+                    (is_at_home || self.context.control.is_derived(&id))
+                        && !placement.lacks_copy_at(&flow.target)
+                }
+                false => is_at_home && !placement.is_left(&flow.target),
+            };
+            let name = name_at_home(placement, flow, topic);
+            is_standby && name.is_some_and(|name| placement.writes_at(Some(&name)) == Some(&flow.source))
         });
         if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
             return Ok(());

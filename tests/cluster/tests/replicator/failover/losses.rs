@@ -60,7 +60,7 @@ fn the_standby_must_hold_what_the_opposite_flow_has_copied() -> Result<()> {
             })?;
         }
         let health = pair.strait.get("/v1/health")?.to_string();
-        ensure!(!health.contains("repair recopy"), "a reverse flow cannot recopy: {health}");
+        ensure!(health.contains("`strait repair recopy west--east east.orders`"), health);
         let verify = "flow verify west--east --topic east.orders --wait";
         assert_eq!(run(&pair.strait, verify), Some(3));
         accept(&mut pair.strait, "copy_differs", "missing_at_target");

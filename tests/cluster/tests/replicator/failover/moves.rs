@@ -195,6 +195,32 @@ fn a_recreated_topic_with_equal_offsets_can_be_moved_back_and_recopied() -> Resu
     await_records(&pair.west, "east.orders", 24)
 }
 
+#[test]
+fn a_topic_is_restored_or_recopied_while_clients_are_away() -> Result<()> {
+    for (keys, command, records) in [("", "restore", 14), ("offsets = \"same\"", "recopy", 4)] {
+        let mut pair = Pair::start_with(Authorizer::None, keys)?;
+        admin::configure(&pair.east.kafka, "orders", &[("unclean.leader.election.enable", "true")])?;
+        pass(&pair, "west", "")?;
+        admin::delete(&pair.west.kafka, "east.orders")?;
+        topic::create(&pair.west.kafka, "east.orders", PARTITIONS, &[])?;
+        pair.west.write("east.orders", "b", 4, false)?;
+        let advice = format!("`strait repair {command} west--east east.orders`");
+        pair.strait.wait_answer("/v1/health", |health| health.to_string().contains(&advice))?;
+        pair.strait.change(
+            "POST",
+            &format!("/v1/flows/west--east/topics/east.orders/{command}"),
+            &json!({}),
+        )?;
+        await_records(&pair.east, "orders", records)?;
+        assert_eq!(admin::configs(&pair.east.kafka, "orders")?["unclean.leader.election.enable"], "true");
+        pass(&pair, "east", "")?;
+        pair.east.write("orders", "c", 2, false)?;
+        await_records(&pair.west, "east.orders", records + 2)?;
+        assert_eq!(pair.east.values("orders")?, pair.west.values("east.orders")?);
+    }
+    Ok(())
+}
+
 /// Moves to west, replaces the ten orders there with a topic that has 14, and moves back.
 fn recreate_while_away(pair: &Pair) -> Result<()> {
     pass(pair, "west", "")?;

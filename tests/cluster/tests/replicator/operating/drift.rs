@@ -84,7 +84,7 @@ fn the_file_can_win_and_a_failover_still_works() {
     site.wait_for("status flows", "failed_over");
     site.wait_for("config show --overrides -o csv", "no overrides");
     site.expect("flow resume east--west", 5, &["is held by a move"]);
-    site.expect("repair recopy west--east orders --yes", 5, &["failed over"]);
+    site.expect("repair recopy west--east orders --discard --yes", 5, &["failed over"]);
 }
 
 #[test]

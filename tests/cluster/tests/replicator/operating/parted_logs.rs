@@ -1,10 +1,11 @@
 //! The two commands for a topic whose copy has records that the source lacks.
 
+use anyhow::ensure;
 use serde_json::json;
 use strait_cluster_tests::numbered::{expected, fill, values};
 use strait_cluster_tests::{admin, groups, topic};
 
-use super::Site;
+use super::{Site, until};
 
 const SAVED: &str = "__strait_saved.east.orders";
 
@@ -91,13 +92,39 @@ fn history_is_restored_behind_new_records_and_no_group_skips_one() {
     site.wait_for("status east--west groups --group audit -o csv", "orders,0,east.orders,4,4,exact,synced");
     recreate(&site, 2);
     groups::commit(&site.east, "billing", &[("orders", 0, 3)]).expect("committed");
-    groups::commit(&site.east, "audit", &[("orders", 0, 1)]).expect("committed");
     assert_eq!(site.json("repair restore orders --yes")["topics"][0]["rereading_groups"], json!(["audit"]));
     assert_equal(&site, [expected("new", 0..3), expected("record", 0..10)].concat());
-    for (group, offset) in [("billing", 3 + 7), ("audit", 1)] {
+    for (group, offset) in [("billing", 3 + 7), ("audit", 0)] {
         let committed = groups::committed(&site.east, group, &[("orders", 0)]).expect("offsets");
         assert_eq!(Vec::from_iter(committed.into_values()), [offset], "{group}");
     }
+}
+
+#[test]
+fn the_copy_keeps_its_retention_and_a_restore_needs_it_too() {
+    let site = copied("");
+    admin::configure(&site.east, "orders", &[("retention.ms", "-1")]).expect("configured");
+    let retention =
+        |topic| admin::configs(&site.west, topic).map(|mut configs| configs.remove("retention.ms"));
+    let wait_for = |topic, ms: &str| {
+        until(&format!("retention.ms={ms} on {topic}"), || {
+            ensure!(retention(topic)?.as_deref() == Some(ms), "another value");
+            Ok(())
+        });
+    };
+    wait_for("east.orders", "-1");
+    topic::create(&site.east, "witness", 1, &[]).expect("a topic");
+    recreate(&site, 2);
+    // The sync of configs has made a whole round since.
+    for ms in ["77777777", "88888888"] {
+        admin::configure(&site.east, "witness", &[("retention.ms", ms)]).expect("configured");
+        wait_for("east.witness", ms);
+    }
+    assert_eq!(retention("east.orders").expect("configs").as_deref(), Some("-1"));
+    site.expect("repair restore orders --yes", 5, &["--set retention.ms=-1"]);
+    admin::configure(&site.east, "orders", &[("retention.ms", "-1")]).expect("configured");
+    site.expect("repair restore orders --yes", 0, &[]);
+    assert_equal(&site, [expected("new", 0..3), expected("record", 0..10)].concat());
 }
 
 #[test]

@@ -27,6 +27,7 @@ pub(super) struct Partition {
     /// Where the logs ended before they were read.
     pub(super) standby_end: i64,
     pub(super) active_end: i64,
+    pub(super) active_start: i64,
     pub(super) surplus: Surplus,
 }
 
@@ -125,7 +126,13 @@ async fn compare(
         })
         .await?;
         if !search.end_pass() {
-            return Ok(Partition { standby, standby_end, active_end, surplus: search.finish(active_start) });
+            return Ok(Partition {
+                standby,
+                standby_end,
+                active_end,
+                active_start,
+                surplus: search.finish(active_start),
+            });
         }
     }
 }

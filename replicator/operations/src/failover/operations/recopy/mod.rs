@@ -42,6 +42,8 @@ pub struct Recopied {
     saved_topic: Option<String>,
     /// The groups that have read restored records, and will read them again.
     rereading_groups: Vec<String>,
+    /// The topic was paused before, so its new copy waits until somebody resumes it.
+    stays_paused: bool,
 }
 
 impl FailoverOperations {
@@ -87,6 +89,7 @@ impl FailoverOperations {
             saved_records: None,
             saved_topic: None,
             rereading_groups: Vec::new(),
+            stays_paused: sides.flow.paused_topics.contains(&deleted.topic),
         };
         if rescue == Rescue::Discard {
             return Ok(recopied);
@@ -122,7 +125,7 @@ impl FailoverOperations {
             return Ok(recopied);
         }
         if let Some(restore) = restore {
-            recopied.rereading_groups = restore.perform(was_changed).await.map_err(failed)?;
+            recopied.rereading_groups = restore.perform(sides, was_changed).await.map_err(failed)?;
         }
         if let Some(name) = &recopied.saved_topic {
             save(&steps, &leg, &compared, name, rescue).await.map_err(unsaved)?;

@@ -2,20 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use strait_client::NewTopic;
 use strait_failover::group_round::{Commits, Reader};
 use strait_failover::operation::Side;
 use strait_failover::surplus::Passing;
 use strait_replicator_core::rewrite::SchemaParts;
-use strait_replicator_core::topic_plan::{ConfigOrigin, is_of_one_cluster, remote_replicas};
+use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, ShorterRetention, remote_replicas};
 use strait_replicator_flow::create_topic::create_topic;
 use strait_replicator_flow::flow::IDLE_STATES;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 use strait_wire::error_code::ErrorCode;
 
-use super::super::group_commit::commit_each;
+use super::super::group_commit::{commit, commit_each};
 use super::super::groups::list_with_states;
 use super::super::outcome::NotDone;
 use super::super::producer::{await_topic, produce_noting};
@@ -23,7 +24,12 @@ use super::super::progress::Leg;
 use super::super::steps::Steps;
 use super::super::topic_configs::configs_at;
 use super::comparison::{Comparison, Partition, has_records_from};
-use crate::control::ControlError;
+use crate::control::{ControlError, Sides};
+use crate::wait::Wait;
+
+const COMMIT_INTERVAL: Duration = Duration::from_millis(200);
+const COMMIT_LIMIT: Duration = Duration::from_secs(5);
+const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 
 /// A restore that is allowed.
 pub(super) struct Restore<'a> {
@@ -34,6 +40,9 @@ pub(super) struct Restore<'a> {
     passing: BTreeMap<i32, Vec<(String, Passing, String)>>,
     /// The groups that have read restored records, but have yet to read others that precede them.
     rereading: BTreeSet<String>,
+    /// The offsets that groups get first, wherever the active side has none that can be used. Without one, `auto.offset.reset` could take a
+    /// group past records that it has not read.
+    beginnings: Commits,
 }
 
 impl<'a> Restore<'a> {
@@ -42,7 +51,14 @@ impl<'a> Restore<'a> {
         leg: &'a Leg,
         compared: &'a Comparison,
     ) -> Result<Self, ControlError> {
-        let mut restore = Self { steps, leg, compared, passing: BTreeMap::new(), rereading: BTreeSet::new() };
+        let mut restore = Self {
+            steps,
+            leg,
+            compared,
+            passing: BTreeMap::new(),
+            rereading: BTreeSet::new(),
+            beginnings: Commits::new(),
+        };
         let obstacle = restore.look().await.map_err(|error| ControlError::Unfinished(error.reason))?;
         obstacle.map_or(Ok(restore), |reason| {
             Err(ControlError::Conflict(format!("{} can't be restored: {reason}", compared.topic)))
@@ -68,6 +84,25 @@ impl<'a> Restore<'a> {
         Ok(partition < self.compared.active_partitions && has_records_from(&active, offset).await?)
     }
 
+    /// A config by which the active topic keeps or accepts less than its copy, with the copy's value.
+    async fn lower_limit(&self) -> Result<Option<(&'static str, String)>, NotDone> {
+        let (Comparison { topic, remote, .. }, Leg { flow, source, target, .. }) = (self.compared, self.leg);
+        let at_source = configs_at((source, &flow.source), std::slice::from_ref(topic), &[]).await?;
+        let at_target = configs_at((target, &flow.target), std::slice::from_ref(&remote.name), &[]).await?;
+        let Some((active, copy)) = at_source.get(topic).zip(at_target.get(&remote.name)) else {
+            return Ok(None);
+        };
+        let most_bytes = |configs: &[ConfigEntry]| {
+            configs.iter().find(|entry| entry.name == MAX_MESSAGE_BYTES)?.value.as_ref()?.parse::<i64>().ok()
+        };
+        // A standby often accepts more by default than it has ever been sent.
+        let is_set =
+            copy.iter().any(|entry| entry.name == MAX_MESSAGE_BYTES && entry.origin == ConfigOrigin::Topic);
+        let larger = most_bytes(copy).filter(|bytes| is_set && Some(*bytes) > most_bytes(active));
+        let shorter = ShorterRetention::between(copy, active).into_iter().map(|one| (one.config, one.longer));
+        Ok(shorter.chain(larger.map(|bytes| (MAX_MESSAGE_BYTES, bytes.to_string()))).next())
+    }
+
     /// Finds out what becomes of each group. Returns what rules the restore out.
     async fn look(&mut self) -> Result<Option<String>, NotDone> {
         let (Comparison { topic, remote, active_partitions, is_compacted, .. }, flow) =
@@ -76,7 +111,8 @@ impl<'a> Restore<'a> {
         let last = self.partitions().last().map(|(one, _)| one.standby.partition);
         if flow.record_rules(topic).schema_parts != SchemaParts::default() {
             return Ok(Some(format!("its copies have the schema ids of {}", flow.target)));
-        } else if *active_partitions > 0 && last.is_none() {
+        } else if *active_partitions > 0 && last.is_none() && !flow.paused_topics.contains(topic) {
+            // A paused topic may be that of a restore which has failed after its last record.
             return Ok(Some(format!(
                 "{} has no history that {source} has lost. To make both equal, run `strait repair recopy {id} {topic}`",
                 remote.name
@@ -85,6 +121,13 @@ impl<'a> Restore<'a> {
             return Ok(Some(format!(
                 "it has {active_partitions} partitions at {source}, and its history has {}; add the others with `strait tools topic alter`",
                 remote.partitions.len()
+            )));
+        }
+        if let Some((config, value)) = self.lower_limit().await?.filter(|_| last.is_some()) {
+            return Ok(Some(format!(
+                "{source} would delete or refuse records that {} has; run `strait tools topic alter {topic} --set {config}={value} \
+                 --bootstrap HOST:PORT` with a broker of {source} first",
+                remote.name
             )));
         }
         let mut moving = self.steps.readers_of(Side::Target, [remote.name.clone()].into(), None).await?;
@@ -97,9 +140,25 @@ impl<'a> Restore<'a> {
             list_with_states(&self.leg.source).await.map_err(|error| NotDone::at_cluster(source, &error))?;
         let with_members = listed.into_iter().filter(|group| !IDLE_STATES.contains(&group.state.as_str()));
         let with_members = BTreeSet::from_iter(with_members.map(|group| group.group_id));
+        for Partition { standby, active_start, active_end, .. } in &self.compared.partitions {
+            let (here, there) =
+                ((topic.clone(), standby.partition), (remote.name.clone(), standby.partition));
+            let exists = standby.partition < *active_partitions || *active_partitions == 0;
+            for Reader { id, offsets, metadata, .. } in
+                moving.iter().filter(|group| exists && !with_members.contains(&group.id))
+            {
+                let beginning = match at_active.get(id).and_then(|group| group.offsets.get(&here)) {
+                    None => offsets.contains_key(&there).then_some(*active_start),
+                    Some(offset) => (offset > active_end).then_some(*active_end),
+                };
+                if let Some(offset) = beginning {
+                    let metadata = metadata.get(&there).cloned().unwrap_or_default();
+                    self.beginnings.entry(id.clone()).or_default().insert(here.clone(), (offset, metadata));
+                }
+            }
+        }
         for (one, first) in self.partitions() {
             let partition = one.standby.partition;
-
             if *is_compacted && self.is_behind(partition, one.active_end).await? {
                 return Ok(Some(format!(
                     "it is compacted and gets new records at {source}, which older values could replace; stop its producers first"
@@ -130,15 +189,35 @@ impl<'a> Restore<'a> {
     }
 
     /// Returns the groups that will read restored records again.
-    pub(super) async fn perform(mut self, was_changed: &AtomicBool) -> Result<Vec<String>, NotDone> {
+    pub(super) async fn perform(
+        mut self,
+        sides: &Sides,
+        was_changed: &AtomicBool,
+    ) -> Result<Vec<String>, NotDone> {
         let (Comparison { topic, active_partitions, is_compacted, .. }, leg) = (self.compared, self.leg);
         let source = &leg.flow.source;
         if *active_partitions == 0 {
-            self.create_topic().await?;
+            self.create_topic(
+                sides.configs_set_on(&self.compared.remote.name).await.map_err(NotDone::lasting)?,
+            )
+            .await?;
             was_changed.store(true, Ordering::Relaxed);
             await_topic(&leg.source, source, topic).await?;
+            // The defaults of the new topic are known only now.
+            if let Some((config, value)) = self.lower_limit().await? {
+                return Err(NotDone::lasting(format!(
+                    "{source} would delete or refuse records of the new topic; set {config}={value} on {topic} there"
+                )));
+            }
         }
-        for (Partition { standby, standby_end, active_end, surplus }, first) in self.partitions() {
+        // A coordinator learns of a new topic a moment later.
+        let wait = Wait::every(COMMIT_INTERVAL).at_most(COMMIT_LIMIT);
+        while let Err(error) = commit(&leg.source, source, &self.beginnings).await {
+            if !wait.pause().await {
+                return Err(error);
+            }
+        }
+        for (Partition { standby, standby_end, active_end, surplus, .. }, first) in self.partitions() {
             let place = (topic.clone(), standby.partition);
             let mut groups = self.passing.remove(&standby.partition).unwrap_or_default();
             // It falls behind as soon as another producer writes.
@@ -190,13 +269,8 @@ impl<'a> Restore<'a> {
     }
 
     /// It gets the partitions of its copy, and the configs that are set there.
-    async fn create_topic(&self) -> Result<(), NotDone> {
-        let (Comparison { topic, remote, .. }, Leg { flow, source, target, .. }) = (self.compared, self.leg);
-        let described = configs_at((target, &flow.target), std::slice::from_ref(&remote.name), &[]).await?;
-        let configs = described.into_values().flatten();
-        let configs =
-            configs.filter(|entry| entry.origin == ConfigOrigin::Topic && !is_of_one_cluster(&entry.name));
-        let configs = BTreeMap::from_iter(configs.filter_map(|entry| Some((entry.name, entry.value?))));
+    async fn create_topic(&self, configs: BTreeMap<String, String>) -> Result<(), NotDone> {
+        let (Comparison { topic, remote, .. }, Leg { flow, source, .. }) = (self.compared, self.leg);
         let replicas =
             remote.partitions.values().map(|partition| partition.replicas.len()).max().unwrap_or(1);
         let partitions = i32::try_from(remote.partitions.len()).unwrap_or(i32::MAX);
