@@ -76,7 +76,7 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
     for _ in 0..runbooks {
         operator.let_applications_work();
         operator.steps.push(CATCH_UP);
-        if has_mistakes && operator.flow == setup.flows[0].pair {
+        if has_mistakes {
             operator.repair_deleted_topic();
         }
         while operator.is_extended && operator.steps.len() < MOST_STEPS && operator.random.bool() {
