@@ -179,7 +179,7 @@ fn a_topic_that_was_created_again_after_the_failover_returns_whole() -> Result<(
 
 #[test]
 fn a_group_is_not_translated_by_the_map_of_a_deleted_topic() -> Result<()> {
-    let pair = Pair::start(Authorizer::None)?;
+    let pair = Pair::start_with(Authorizer::None, "on_recreated = \"continue\"")?;
     recreate_while_away(&pair)?;
     groups::commit(&pair.east.kafka, "billing", &[("orders", 0, 2)])?;
     let (code, printed) = run_move(&pair, "--to west")?;
@@ -425,7 +425,7 @@ fn applications_may_write_after_a_failover_from_an_emptied_source() -> Result<()
 
 #[test]
 fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing() -> Result<()> {
-    let mut pair = Pair::start(Authorizer::Strict)?;
+    let mut pair = Pair::start_with(Authorizer::Strict, "on_recreated = \"continue\"")?;
     pair.strait.wait_answer("/v1/flows/east--west/acls", |acls| acls["sync"]["synced"].as_u64() > Some(0))?;
     pair.east.kafka.kill()?;
     let data = pair.east.kafka.folder()?.join("data");
