@@ -299,10 +299,22 @@ impl Control {
             let target = &flow.target;
             return conflict(&format!(
                 "it has the same name on both clusters and the flows form a ring, so {target} may hold records that were first written \
-                 there, and no flow copies a record back to the cluster that it came from"
+                 there, and no flow copies a record back to the cluster that it came from{}",
+                self.advice_for_way_back(flow)
             ));
         }
         Ok(remote.clone())
+    }
+
+    /// If a way back may not replace the original topic, the configured flow can still replace its copy once clients have returned.
+    fn advice_for_way_back(&self, flow: &Flow) -> String {
+        let (configured, home) = (flow.reversed().id(), &flow.target);
+        match self.is_derived(&flow.id()) {
+            true => format!(
+                "; fail back first with `strait move {configured} --to {home}`, and then recopy the topic with that flow"
+            ),
+            false => String::new(),
+        }
     }
 
     fn check_unshared(&self, flow: &Flow, remote: &str) -> Result<(), ControlError> {
@@ -319,7 +331,7 @@ impl Control {
                         ". That is a reverse flow which copies nothing at present. If {source} has its records, as it does after clients have moved back there, run \
                          `strait flow delete {id}` first; the next move creates it again"
                     ),
-                    false => String::new(),
+                    false => self.advice_for_way_back(flow),
                 };
                 return Err(ControlError::Conflict(format!(
                     "{remote} also holds the records of flow {id}, so it is not deleted{advice}"
