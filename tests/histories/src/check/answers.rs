@@ -122,8 +122,6 @@ pub(crate) struct CheckResult {
     pub(crate) check: String,
     pub(crate) level: String,
     pub(crate) found: String,
-    #[serde(default)]
-    pub(crate) fix: String,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -219,26 +219,28 @@ impl Remedies {
         true
     }
 
-    /// Gives a standby the value that a failed check names.
+    /// Gives a standby the value that the next step of a failed check names.
     async fn lengthen_retention(&mut self, stage: &mut Stage) -> Result<bool> {
-        let readiness = stage.facts().status.readiness.clone();
-        for (_, flow, readiness) in readiness {
-            for check in readiness.checks.iter().filter(|check| check.level == "failure") {
-                let words = quoted_command(&check.fix, "strait tools topic alter ").unwrap_or_default();
-                if let [topic, "--set", setting, ..] = words[..]
-                    && let Some((key, value)) = setting.split_once('=')
-                    && let Some(admin) = stage.world.admin(flow.target).cloned()
-                    && self.attempt(format!("{} {topic} {setting}", flow.target)) == Some(false)
-                {
-                    stage.tell(format_args!(
-                        "$ strait tools topic alter {topic} --set {setting}   # at {}",
-                        flow.target
-                    ));
-                    let set = [(key.to_owned(), value.to_owned())].into();
-                    let change = TopicConfigChange { topic: topic.to_owned(), set, delete: Vec::new() };
-                    admin.incremental_alter_configs(&[change], false).await?;
-                    return Ok(true);
-                }
+        if stage.facts().short_kept.is_empty() && stage.long_kept.is_empty() {
+            return Ok(false);
+        }
+        let health = stage.call(Method::GET, "health", Value::Null).await.unwrap_or_default();
+        let sets = health["topic_sets"].as_array().into_iter().flatten();
+        for problem in sets.filter_map(|set| set["problems"].as_array()).flatten() {
+            let advice = problem["step"]["text"].as_str().unwrap_or_default();
+            let words = quoted_command(advice, "strait tools topic alter ").unwrap_or_default();
+            if let [topic, "--set", setting, ..] = words[..]
+                && let Some((key, value)) = setting.split_once('=')
+                && let Some(Pair { target, .. }) = problem["flow"].as_str().and_then(Pair::parse)
+                && let Some(admin) = stage.world.admin(target).cloned()
+                && self.attempt(format!("{target} {topic} {setting}")) == Some(false)
+            {
+                stage
+                    .tell(format_args!("$ strait tools topic alter {topic} --set {setting}   # at {target}"));
+                let set = [(key.to_owned(), value.to_owned())].into();
+                let change = TopicConfigChange { topic: topic.to_owned(), set, delete: Vec::new() };
+                admin.incremental_alter_configs(&[change], false).await?;
+                return Ok(true);
             }
         }
         Ok(false)
