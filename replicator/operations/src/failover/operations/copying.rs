@@ -7,7 +7,9 @@ use futures_util::future::try_join_all;
 use strait_client::{ClientError, IsolationLevel};
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::flow::same_offsets::leader_ends;
+use strait_replicator_flow::status::PartitionStatus;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, counted, unchanged};
@@ -61,8 +63,23 @@ impl Steps {
         unchanged(format!("no record was produced for {quiet:?} in {}", counted(before.len(), "partition")))
     }
 
+    /// The copy of such a topic waits for a person, and its position says nothing about the new records.
+    pub(super) fn check_no_topic_is_recreated(&self, leg: &Leg) -> Result<(), NotDone> {
+        let id = leg.flow.id();
+        let mut partitions = self.context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
+        match partitions.find(|one| one.state == StateName::Recreated && leg.selection().moves(&one.topic)) {
+            None => Ok(()),
+            Some(PartitionStatus { topic, .. }) => Err(NotDone::lasting(format!(
+                "{topic} was recreated at {}, so its copy has stopped; run `strait repair restore {id} {topic}` or `strait repair recopy {id} \
+                 {topic}` first",
+                leg.flow.source
+            ))),
+        }
+    }
+
     pub(super) async fn drain(&self, direction: Direction) -> Tried {
         let leg = self.leg(direction).await?;
+        self.check_no_topic_is_recreated(&leg)?;
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
@@ -94,6 +111,7 @@ impl Steps {
 
     pub(super) async fn catch_up(&self, direction: Direction) -> Tried {
         let leg = self.leg(direction).await?;
+        self.check_no_topic_is_recreated(&leg)?;
         leg.check_target_kept_copy(&self.context).await?;
         // The status cannot tell: it has only this worker's partitions, and shows no lag for a burst that has just arrived.
         let ends = leg.ends_to_copy().await?;

@@ -101,6 +101,9 @@ impl Steps {
 
     /// Lets the flow of a direction copy all topics that work at its source, and waits until it does.
     pub(super) async fn feed(&self, direction: Direction, findings: &mut Findings) -> Tried {
+        if (direction, self.asked.kind) == (Direction::Back, OperationKind::Failback) {
+            self.check_no_topic_is_recreated(&self.leg(direction).await?)?;
+        }
         Box::pin(self.hand_over_synced_groups(direction, findings)).await;
         let (flow, ran) =
             (self.start(direction, findings).await?, self.applied(direction)?.is_some_and(|(_, ran)| ran));

@@ -189,7 +189,7 @@ fn a_group_is_not_translated_by_the_map_of_a_deleted_topic() -> Result<()> {
 
 #[test]
 fn a_recreated_topic_with_equal_offsets_can_be_moved_back_and_recopied() -> Result<()> {
-    let pair = Pair::start_with(Authorizer::None, "offsets = \"same\"")?;
+    let pair = Pair::start_with(Authorizer::None, "offsets = \"same\"\non_recreated = \"continue\"")?;
     recreate_while_away(&pair)?;
     pair.strait.change("POST", "/v1/flows/east--west/topics/orders/recopy", &json!({}))?;
     await_records(&pair.west, "east.orders", 24)
@@ -206,6 +206,8 @@ fn a_topic_is_restored_or_recopied_while_clients_are_away() -> Result<()> {
         pair.west.write("east.orders", "b", 4, false)?;
         let advice = format!("`strait repair {command} west--east east.orders`");
         pair.strait.wait_answer("/v1/health", |health| health.to_string().contains(&advice))?;
+        let (code, printed) = run_move(&pair, "--to east")?;
+        ensure!(code != Some(0) && printed.contains(&advice) && !printed.contains("Move producers"), printed);
         pair.strait.change(
             "POST",
             &format!("/v1/flows/west--east/topics/east.orders/{command}"),
@@ -425,7 +427,7 @@ fn applications_may_write_after_a_failover_from_an_emptied_source() -> Result<()
 
 #[test]
 fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing() -> Result<()> {
-    let mut pair = Pair::start_with(Authorizer::Strict, "on_recreated = \"continue\"")?;
+    let mut pair = Pair::start(Authorizer::Strict)?;
     pair.strait.wait_answer("/v1/flows/east--west/acls", |acls| acls["sync"]["synced"].as_u64() > Some(0))?;
     pair.east.kafka.kill()?;
     let data = pair.east.kafka.folder()?.join("data");
@@ -438,13 +440,14 @@ fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing
         acls["sync"]["reason"].to_string().contains("keep their ACLs") && acls["sync"]["removed_total"] == 0
     })?;
     refuse(&pair, "west", "east shows Strait no records")?;
-    println!("a tool creates the topics again, and the flow follows them");
+    println!("a tool creates the topics again, and the flow stops at them");
     for name in ["orders", "payments"] {
         topic::create(&pair.east.kafka, name, PARTITIONS, &[])?;
     }
     pair.strait.wait_answer("/v1/flows/east--west/ledger", |ledger| ledger.to_string().contains("orders"))?;
     refuse(&pair, "west", "east shows Strait no records")?;
-    pass(&pair, "west", "--accept-loss")?;
+    let (code, printed) = run_move(&pair, "--to west --accept-loss")?;
+    ensure!(code == Some(3) && printed.contains("orders-0 was recreated"), printed);
     pair.west.write("east.orders", "b", 2, false)?;
     await_reverse(&mut pair, "east--west")?;
     await_records(&pair.east, "orders", 12)?;
