@@ -68,6 +68,18 @@ pub(crate) struct Setup<'a> {
 }
 
 impl Need {
+    /// What a restore or a recopy does with a topic.
+    pub(crate) fn to_repair(cluster: &str, topic: &str, operation: Operation) -> Self {
+        Self {
+            cluster: cluster.to_owned(),
+            resource_type: ResourceType::Topic,
+            name: Name::literal(topic),
+            operation,
+            purpose: "a restore or a recopy",
+            is_required: true,
+        }
+    }
+
     /// A failover creates ACLs on both clusters to stop producers.
     pub(crate) fn to_change_acls(cluster: &str) -> Self {
         Self {

@@ -185,6 +185,18 @@ fn a_deleted_topic_is_orphaned_only_if_the_source_confirms_it() -> Result<()> {
 }
 
 #[test]
+fn a_restore_names_a_missing_permission_before_it_changes_anything() -> Result<()> {
+    let mut setup = Setup::start()?;
+    admin::delete(&setup.east.kafka, "orders")?;
+    setup.wait_not_copied(&[("orders", "orphaned")])?;
+    setup.east.create_acls(&[allow(STRAIT, TOPIC, "orders", READ)])?;
+    setup.east.delete_acls(&access_to("orders"))?;
+    let said = setup.wait_exit("repair restore east--west orders --dry-run", 5)?;
+    ensure!(said.contains("Write") && said.contains("on the topic orders at east"), said);
+    Ok(())
+}
+
+#[test]
 fn a_failover_does_not_know_what_it_loses_of_a_revoked_topic() -> Result<()> {
     let mut setup = Setup::start()?;
     setup.east.delete_acls(&access_to("orders"))?;

@@ -23,6 +23,9 @@ use super::progress::Leg;
 use super::saved_topic::{self, with_origin};
 use super::steps::Steps;
 use crate::control::{ControlError, DeletedTopic, How, PlannedRecopy, Rescue};
+use crate::permissions::lacking;
+use crate::permissions::needs::{Need, Operation};
+use crate::permissions::probes::any_connection;
 use comparison::Comparison;
 use restore::Restore;
 
@@ -60,6 +63,7 @@ impl FailoverOperations {
         let saves = rescue != Rescue::Discard;
         self.check_replaceable(&flow, Some(topic), saves).await?;
         let planned = control.plan_recopy((id, topic), rescue, how).await?;
+        check_permissions(&planned, rescue).await?;
         // Two restores at once would produce each record twice.
         let Ok(_alone) = self.lock_of(&format!("{id}/{topic}")).try_lock_owned() else {
             return Err(ControlError::Conflict(format!("a recopy or restore of {topic} is still running")));
@@ -144,6 +148,29 @@ impl FailoverOperations {
         }
         Ok(recopied)
     }
+}
+
+/// A permission that cannot be tested is left to the request that needs it.
+async fn check_permissions(
+    PlannedRecopy { sides, deleted }: &PlannedRecopy,
+    rescue: Rescue,
+) -> Result<(), ControlError> {
+    let at_source = if rescue == Rescue::Restore { &[Operation::Create, Operation::Write][..] } else { &[] };
+    for (cluster, alias, topic, operations) in [
+        (&sides.target, &sides.flow.target, &deleted.remote_topic, &[Operation::Delete][..]),
+        (&sides.source, &sides.flow.source, &deleted.topic, at_source),
+    ] {
+        let needs =
+            Vec::from_iter(operations.iter().map(|operation| Need::to_repair(alias, topic, *operation)));
+        let Ok(connection) = any_connection(cluster).await else { continue };
+        if let Some(lacking) = lacking(&connection, &needs).await.ok().filter(|lacking| !lacking.is_empty()) {
+            return Err(ControlError::Conflict(format!(
+                "nothing was changed, because Strait lacks {} at {alias}; grant that, and run the command again",
+                lacking.join(" and ")
+            )));
+        }
+    }
+    Ok(())
 }
 
 async fn save(
