@@ -26,6 +26,12 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
+    /// On a busy machine, the kills can be over before a producer has ended a transaction in each way. It then gets a few more attempts.
+    pub(super) fn lacks_an_outcome(&self) -> bool {
+        let attempts = self.committed.len() + self.aborted.len() + self.unknown.len();
+        (self.committed.is_empty() || self.aborted.is_empty()) && attempts < 100
+    }
+
     /// Notes how the producer ended a transaction.
     pub(super) fn note(&mut self, number: u64, is_told: bool, aborts: bool) {
         let ended = match (is_told, aborts) {

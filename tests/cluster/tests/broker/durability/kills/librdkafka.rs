@@ -43,7 +43,7 @@ pub(super) fn transactions(address: &str, name: &str, stop: &AtomicBool) -> Resu
     let mut told = Transactions::default();
     let mut producer = open(address)?;
     let mut number = 0;
-    while !stop.load(Ordering::Relaxed) {
+    while !stop.load(Ordering::Relaxed) || told.lacks_an_outcome() {
         let aborts = number % 4 == 3;
         let ended = one(&producer, name, number, aborts);
         if ended.is_err() {

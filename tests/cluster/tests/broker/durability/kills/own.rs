@@ -48,7 +48,7 @@ pub(super) fn transactions(address: &str, name: &str, stop: &AtomicBool) -> Resu
         let mut told = Transactions::default();
         let mut producer = open(address).await?;
         let mut number = 0;
-        while !stop.load(Ordering::Relaxed) {
+        while !stop.load(Ordering::Relaxed) || told.lacks_an_outcome() {
             let aborts = number % 4 == 3;
             let ended = one(&producer, name, number, aborts).await;
             if ended.is_err() {
