@@ -10,6 +10,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::status::TopicState;
 use strait_replicator_flow::status::{ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
@@ -131,6 +132,8 @@ impl HealthSource {
         facts.error = errors
             .find(|one| one.subject != Subject::Partition || !names_partitions)
             .map(|one| one.error.clone());
+        let orphans = status.not_copied.iter().filter(|one| one.state == TopicState::Orphaned);
+        facts.deleted_topics = orphans.map(|one| one.topic.clone()).collect();
         let uncopied = status.not_copied.iter().filter(|one| one.state.is_problem());
         facts.uncopied_topics = uncopied
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))

@@ -41,6 +41,8 @@ pub struct FlowFacts {
     pub error: Option<String>,
     /// Selected topics that have no remote topic, each with its state and the reason.
     pub uncopied_topics: Vec<(String, String, String)>,
+    /// The topics that its source no longer has, and whose copies remain.
+    pub deleted_topics: Vec<String>,
     /// The patterns that match no topic.
     pub idle_patterns: Vec<Finding>,
     /// The checks of readiness that fail. `None` until they have run since the last move.

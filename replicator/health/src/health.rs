@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 
 use crate::copy::{CopyState, Loss, TopicCopy};
 use crate::facts::Facts;
+use crate::facts::FlowFacts;
 use crate::operation::RunningOperation;
 use crate::placement::Placement;
 use crate::problem::Problem;
@@ -185,6 +186,16 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
     if let Some(records @ 1..) = hop.opposite.and_then(|left| left.clients.unsent_records) {
         notes.push(format!(
             "A failover has left {} at {} that {} lacks. To produce them again when clients return, add `--unsent replay` to that move.", counted(records, "record"), hop.to, hop.from
+        ));
+    }
+    if let Some(FlowFacts { id, deleted_topics, .. }) = hop.flow.filter(|flow| !flow.is_paused())
+        && let Some(topic) = deleted_topics.first()
+    {
+        notes.push(format!(
+            "{} has the copies of {} that {} no longer has, such as {topic}. If that is a mistake, run `strait repair restore {id} {topic}`.",
+            hop.to,
+            counted(deleted_topics.len(), "topic"),
+            hop.from
         ));
     }
     match hop.flow.filter(|flow| !flow.is_paused()) {

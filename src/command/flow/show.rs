@@ -156,6 +156,9 @@ pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &
         return Ok(());
     }
     show(output, &answer, rows, columns)?;
+    if matches!(list, List::Topics { .. }) && !topics::are_all_running(&parse(&read("topics")?)?) {
+        tell_pending_losses(&parse(&read("partitions")?)?);
+    }
     if matches!(list, List::Partitions(_)) {
         topics::tell_not_copied(flow, &parse(&read("topics")?)?);
     }

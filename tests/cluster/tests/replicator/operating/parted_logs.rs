@@ -5,7 +5,7 @@ use serde_json::json;
 use strait_cluster_tests::numbered::{expected, fill, values};
 use strait_cluster_tests::{admin, groups, topic};
 
-use super::{Site, until};
+use super::{Kafka, OURS, Site, until};
 
 const SAVED: &str = "__strait_saved.east.orders";
 
@@ -41,6 +41,7 @@ fn a_recreated_topic_stops_and_a_recopy_saves_its_history() {
     let site = copied("");
     recreate(&site, 2);
     site.wait_for("status -o json", "`strait repair restore east--west orders`");
+    site.expect("status topics", 0, &["orders:0 has stopped in the state recreated"]);
     site.expect(
         "repair recopy orders --dry-run -o csv",
         0,
@@ -71,6 +72,7 @@ fn a_deleted_topic_is_restored_with_its_configs_and_groups() {
         admin::configure(&site.west, "east.orders", &[("segment.ms", "77777777")]).expect("configured");
         admin::delete(&site.east, "orders").expect("deleted");
         site.wait_for("status east--west topics --state orphaned -o csv", "orders,east.orders,orphaned");
+        site.wait_for("status -o json", "`strait repair restore east--west orders`");
         site.expect("repair recopy orders --yes", 4, &["`strait repair restore east--west orders`"]);
         site.expect("repair restore orders --dry-run -o csv", 0, &["orders,east.orders,10,0"]);
         assert!(!topic::names(&site.east).expect("topics").contains("orders"));
@@ -125,6 +127,29 @@ fn the_copy_keeps_its_retention_and_a_restore_needs_it_too() {
     admin::configure(&site.east, "orders", &[("retention.ms", "-1")]).expect("configured");
     site.expect("repair restore orders --yes", 0, &[]);
     assert_equal(&site, [expected("new", 0..3), expected("record", 0..10)].concat());
+}
+
+#[test]
+fn a_restore_can_be_repeated_after_its_last_record() {
+    let site = copied("");
+    site.expect("flow pause --topic orders", 0, &[]);
+    site.expect("repair restore orders --yes", 0, &["run `strait flow resume east--west --topic orders`"]);
+    site.expect("flow resume east--west --topic orders", 0, &[]);
+    assert_equal(&site, expected("record", 0..10));
+}
+
+#[test]
+fn a_topic_is_restored_to_a_cluster_that_has_replaced_the_source() {
+    let mut site = copied("");
+    site.stop();
+    site.east = Kafka::start(OURS).expect("an empty cluster");
+    site.write("", "refresh_interval_ms = 1000");
+    site.start(&[]);
+    site.expect("flow restart east--west", 0, &[]);
+    site.wait_for("repair restore east--west orders --dry-run -o csv", "orders,east.orders,10,0");
+    site.expect("repair restore east--west orders --yes", 0, &[]);
+    assert_equal(&site, expected("record", 0..10));
+    site.wait_for("status east--west groups --group billing -o csv", "orders,0,east.orders,7,7,exact,synced");
 }
 
 #[test]
