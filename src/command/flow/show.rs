@@ -114,11 +114,13 @@ pub(super) fn flows(daemon: &DaemonArguments, output: Output) -> Result<(), Fail
 pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &List) -> Result<(), Failure> {
     let read = |part: &str| daemon.read(&["v1", "flows", flow, part]);
     let ask = |part: &str| daemon.ask(&["v1", "flows", flow, part], None);
+    let mut lists_stopped_topics = false;
     let (answer, rows, columns) = match list {
         List::Partitions(filter) => (filter.read(daemon, flow)?, "partitions", &PARTITION_COLUMNS),
         List::Topics { state } => {
             let query = Vec::from_iter(state.iter().map(|state| ("state", state.as_str())));
             let answer = daemon.call(&Request { query, ..Request::get(&["v1", "flows", flow, "topics"]) })?;
+            lists_stopped_topics = !topics::are_all_running(&parse(&answer.body)?);
             (topics::merged(answer.body), "topics", &TOPIC_COLUMNS)
         }
         List::Lag(filter) => (filter.read(daemon, flow)?, "partitions", &LAG_COLUMNS),
@@ -156,7 +158,7 @@ pub(super) fn list(daemon: &DaemonArguments, output: Output, flow: &str, list: &
         return Ok(());
     }
     show(output, &answer, rows, columns)?;
-    if matches!(list, List::Topics { .. }) && !topics::are_all_running(&parse(&read("topics")?)?) {
+    if lists_stopped_topics {
         tell_pending_losses(&parse(&read("partitions")?)?);
     }
     if matches!(list, List::Partitions(_)) {
