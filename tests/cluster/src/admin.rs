@@ -65,12 +65,18 @@ fn create_as<'a>(kafka: &Kafka, mut wanted: NewTopic<'a>, configs: &[&'a str]) -
     topic::wait_for_partitions(kafka, topic, partitions)
 }
 
-/// Deletes a topic and waits until it is gone.
-pub fn delete(kafka: &Kafka, topic: &str) -> Result<()> {
+/// Deletes a topic that a running flow will create again, perhaps before anybody can see that it was gone.
+pub fn delete_without_waiting(kafka: &Kafka, topic: &str) -> Result<()> {
     let admin = Admin::of(kafka)?;
     for outcome in admin.runtime.block_on(admin.client.delete_topics(&[topic], &admin.options))? {
         outcome.map_err(|(name, code)| anyhow!("deleting {name}: {code}"))?;
     }
+    Ok(())
+}
+
+/// Deletes a topic and waits until it is gone.
+pub fn delete(kafka: &Kafka, topic: &str) -> Result<()> {
+    delete_without_waiting(kafka, topic)?;
     wait::until(&format!("{topic} is gone"), PATIENCE, || {
         Ok(match topic::names(kafka)?.contains(topic) {
             false => Attempt::Done(()),

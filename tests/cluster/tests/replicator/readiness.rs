@@ -228,7 +228,7 @@ fn each_check_finds_its_fault() {
 fn break_all(clusters: &Clusters, password_file: &Path) -> Writer {
     let Clusters { east, west, .. } = clusters;
     admin::configure(west, "east.narrow", &[("min.insync.replicas", "2")]).expect("configured");
-    admin::delete(west, "east.gone").expect("deleted");
+    admin::delete_without_waiting(west, "east.gone").expect("deleted");
     let mut held = Writer::transactional(&east.address(), "forgotten", &[]).expect("a producer");
     held.begin().expect("begun");
     held.send(BaseRecord::<str, str>::to("held").partition(0).payload("pending")).expect("sent");

@@ -325,7 +325,7 @@ impl Room {
         let detail = held.expect("held")["detail"].to_string();
         assert!(detail.contains("its replication position is lost"), "{detail}");
         assert_eq!(numbered::values(&self.west, name).expect("read"), both);
-        admin::delete(&self.west, name).expect("deleted");
+        admin::delete_without_waiting(&self.west, name).expect("deleted");
         wait_copied(&mut strait, ours);
         drop(strait);
         self.strait.restart().expect("started");

@@ -10,7 +10,7 @@ use crate::states::flow::{SOON, accept, assert_losses, assert_target, copied_hun
 pub(crate) fn deleted_stops_the_partition(bridge: &Bridge) {
     let name = "dropped";
     let mut strait = copied_hundred(bridge, name, "");
-    admin::delete(&bridge.west, "east.dropped").expect("deleted");
+    admin::delete_without_waiting(&bridge.west, "east.dropped").expect("deleted");
     fill(&bridge.east, name, "old", 100..110);
     let detail = wait_state(&mut strait, name, "truncated", SOON);
     assert!(detail.contains("target"), "{detail}");
@@ -32,7 +32,7 @@ pub(crate) fn deleted_stops_the_partition(bridge: &Bridge) {
 pub(crate) fn deleted_is_recreated(bridge: &Bridge) {
     let name = "renewed";
     let mut strait = copied_hundred(bridge, name, "on_truncated = \"continue\"");
-    admin::delete(&bridge.west, "east.renewed").expect("deleted");
+    admin::delete_without_waiting(&bridge.west, "east.renewed").expect("deleted");
     fill(&bridge.east, name, "old", 100..110);
     // The source still has everything: it is copied again, and nothing is lost.
     assert_target(bridge, &mut strait, name, &expected("old", 0..110));
