@@ -7,7 +7,6 @@ use strait_failover::Place;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_replicator_core::copy::{StateName, StoredLoss};
-use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
@@ -212,22 +211,13 @@ pub(super) async fn store(steps: &Steps, flow: &Flow, leftovers: &Leftovers) -> 
 
 /// Removes a held flow's positions in the topics that its target no longer has, at which it would otherwise stop as `truncated`.
 pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
-    let (at_source, source_cluster_id) =
-        (leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?, leg.source_id().await?);
+    let at_source = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
     let at_target =
         leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
-    let places = leg.stored_as(|_| ()).await?.into_keys();
-    let keys = places
-        .filter(|(topic, _)| {
-            at_source.topics.contains_key(topic) && !at_target.topics.contains_key(&leg.remote_topic(topic))
-        })
-        .map(|(topic, partition)| Key::Position {
-            flow: leg.flow.id(),
-            source_cluster_id: source_cluster_id.clone(),
-            topic,
-            partition,
-        });
-    leg.write_state(Vec::new(), &Vec::from_iter(keys)).await
+    let places = leg.stored_as(|_| ()).await?.into_keys().filter(|(topic, _)| {
+        at_source.topics.contains_key(topic) && !at_target.topics.contains_key(&leg.remote_topic(topic))
+    });
+    leg.remove_positions(places.collect()).await
 }
 
 /// Moves a held flow to the start of those `places` whose topic was created again since it last ran. If the flow did that itself, it

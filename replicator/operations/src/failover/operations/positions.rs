@@ -32,6 +32,8 @@ struct Chosen {
     starts: Vec<(Place, StoredPosition)>,
     /// Of the others, if they take over a shift that the opposite flow has reported until now.
     shifted: Vec<(Place, StoredPosition)>,
+    /// Partitions whose stored position means nothing any more, and which begin as new ones do.
+    discarded: Vec<Place>,
 }
 
 /// Lets the flow begin where the copy ended, or where its target has to be refilled.
@@ -54,7 +56,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         );
         return steps.note_refill_begun(repair.clone()).await;
     }
-    let Chosen { mut starts, shifted } = choose(steps, starting, &home_ends, findings).await?;
+    let Chosen { mut starts, shifted, discarded } = choose(steps, starting, &home_ends, findings).await?;
 
     if !opposite.flow.has_producer_id() {
         note_anonymous_batches(opposite, findings).await?;
@@ -67,6 +69,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         }
     }
     starts.extend(shifted);
+    leg.remove_positions(discarded).await?;
     leg.store_positions(starts).await?;
     match refill {
         Some(repair) => steps.note_refill_begun(repair.clone()).await,
@@ -165,6 +168,7 @@ async fn choose(
         let shifted = copied.get(place).filter(|_| facts.takes_over_shift());
         let Some(start) = facts.start() else {
             let position = valid.zip(shifted).and_then(|(position, copied)| position.with_shifts_of(copied));
+            chosen.discarded.extend(is_discarded.then(|| remote.clone()));
             chosen.shifted.extend(position.map(|position| (remote, position)));
             continue;
         };

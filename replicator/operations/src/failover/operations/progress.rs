@@ -151,6 +151,21 @@ impl Leg {
         self.write_state(records.collect(), &[]).await
     }
 
+    /// Removes stored positions. Nobody may copy these partitions meanwhile.
+    pub(super) async fn remove_positions(&self, places: Vec<Place>) -> Result<(), NotDone> {
+        if places.is_empty() {
+            return Ok(());
+        }
+        let source_cluster_id = self.source_id().await?;
+        let keys = places.into_iter().map(|(topic, partition)| Key::Position {
+            flow: self.flow.id(),
+            source_cluster_id: source_cluster_id.clone(),
+            topic,
+            partition,
+        });
+        self.write_state(Vec::new(), &Vec::from_iter(keys)).await
+    }
+
     pub(super) async fn write_state(
         &self,
         written: Vec<(Key, Value)>,
