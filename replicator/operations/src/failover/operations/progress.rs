@@ -137,15 +137,9 @@ impl Leg {
             return Ok(());
         }
         let source_cluster_id = self.source_id().await?;
-        let flow = self.flow.id();
-        let generation = self.target_state().await?.next_generation(&flow);
-        let records = positions.into_iter().map(|((topic, partition), position)| {
-            let key = Key::Position {
-                flow: flow.clone(),
-                source_cluster_id: source_cluster_id.clone(),
-                topic,
-                partition,
-            };
+        let generation = self.target_state().await?.next_generation(&self.flow.id());
+        let records = positions.into_iter().map(|(place, position)| {
+            let key = self.position_key(&source_cluster_id, place);
             (key, Value::Position(StoredPosition { generation, ..position }))
         });
         self.write_state(records.collect(), &[]).await
@@ -157,13 +151,17 @@ impl Leg {
             return Ok(());
         }
         let source_cluster_id = self.source_id().await?;
-        let keys = places.into_iter().map(|(topic, partition)| Key::Position {
+        let keys = places.into_iter().map(|place| self.position_key(&source_cluster_id, place));
+        self.write_state(Vec::new(), &Vec::from_iter(keys)).await
+    }
+
+    pub(super) fn position_key(&self, source_cluster_id: &str, (topic, partition): Place) -> Key {
+        Key::Position {
             flow: self.flow.id(),
-            source_cluster_id: source_cluster_id.clone(),
+            source_cluster_id: source_cluster_id.to_owned(),
             topic,
             partition,
-        });
-        self.write_state(Vec::new(), &Vec::from_iter(keys)).await
+        }
     }
 
     pub(super) async fn write_state(

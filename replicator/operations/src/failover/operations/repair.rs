@@ -295,8 +295,7 @@ impl Steps {
                 && matches!(leg.flow.start_of(&place.0), Start::Earliest);
             // The flow then begins this partition as a new one.
             if is_deleted || is_refilled_by_others {
-                let (flow, source_cluster_id) = (self.id.clone(), source_cluster_id.clone());
-                removed.push(Key::Position { flow, source_cluster_id, topic: place.0, partition: place.1 });
+                removed.push(leg.position_key(&source_cluster_id, place));
                 continue;
             }
             // With equal offsets the two logs agree as far as the refill has got.
