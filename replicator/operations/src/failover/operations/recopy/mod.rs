@@ -155,11 +155,17 @@ async fn check_permissions(
     PlannedRecopy { sides, deleted }: &PlannedRecopy,
     rescue: Rescue,
 ) -> Result<(), ControlError> {
-    let at_source = if rescue == Rescue::Restore { &[Operation::Create, Operation::Write][..] } else { &[] };
-    for (cluster, alias, topic, operations) in [
-        (&sides.target, &sides.flow.target, &deleted.remote_topic, &[Operation::Delete][..]),
-        (&sides.source, &sides.flow.source, &deleted.topic, at_source),
-    ] {
+    let mut tested =
+        vec![(&sides.target, &sides.flow.target, &deleted.remote_topic, &[Operation::Delete][..])];
+    if rescue == Rescue::Restore {
+        tested.push((
+            &sides.source,
+            &sides.flow.source,
+            &deleted.topic,
+            &[Operation::Create, Operation::Write],
+        ));
+    }
+    for (cluster, alias, topic, operations) in tested {
         let needs =
             Vec::from_iter(operations.iter().map(|operation| Need::to_repair(alias, topic, *operation)));
         let Ok(connection) = any_connection(cluster).await else { continue };
