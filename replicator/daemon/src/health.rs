@@ -10,8 +10,9 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::status::TopicState;
-use strait_replicator_flow::status::{ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject};
+use strait_replicator_flow::status::{
+    ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject, TopicState,
+};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
 use strait_replicator_operations::failover::operations::{ActiveSide, OperationError};

@@ -7,8 +7,7 @@ use strum::IntoStaticStr;
 use utoipa::ToSchema;
 
 use crate::copy::{CopyState, Loss, TopicCopy};
-use crate::facts::Facts;
-use crate::facts::FlowFacts;
+use crate::facts::{Facts, FlowFacts};
 use crate::operation::RunningOperation;
 use crate::placement::Placement;
 use crate::problem::Problem;
@@ -188,7 +187,8 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
             "A failover has left {} at {} that {} lacks. To produce them again when clients return, add `--unsent replay` to that move.", counted(records, "record"), hop.to, hop.from
         ));
     }
-    if let Some(FlowFacts { id, deleted_topics, .. }) = hop.flow.filter(|flow| !flow.is_paused())
+    let unpaused = hop.flow.filter(|flow| !flow.is_paused());
+    if let Some(FlowFacts { id, deleted_topics, .. }) = unpaused
         && let Some(topic) = deleted_topics.first()
     {
         notes.push(format!(
@@ -198,7 +198,7 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
             hop.from
         ));
     }
-    match hop.flow.filter(|flow| !flow.is_paused()) {
+    match unpaused {
         Some(flow) if flow.runs_elsewhere => notes.push(format!(
             "Other daemons run some or all of {}, and this one has no current report from them, so ask them too.",
             flow.id
