@@ -216,6 +216,10 @@ impl Planner {
                 !held.is_due(log) || has_group && held.state.is_stopped() && held.remote == log
             }) {
                 fresh.remove(&name);
+            } else if log.1 > 0 && self.is_paused(&name) && !self.is_reset(&name) {
+                // Either log may change until it is resumed. A restore even fills the one and deletes the other.
+                fresh.remove(&name);
+                self.held.insert(name, Held { state: PartitionState::Waiting, remote: log, unsettled: None });
             } else if log.1 > 0 {
                 filled.push((name, log));
             } else {
@@ -299,6 +303,10 @@ impl Planner {
             }
         }
         Ok(())
+    }
+
+    fn is_paused(&self, name: &TopicPartition) -> bool {
+        self.context.live.borrow().flow.is_paused(&name.topic, name.partition)
     }
 
     /// Whether an operator has decided where the partition continues.
