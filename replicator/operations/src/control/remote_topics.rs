@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_util::TryFutureExt;
 use serde::Serialize;
 use serde_json::{Value, json};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic, TopicConfigChange};
@@ -126,11 +127,13 @@ impl Control {
 
     /// Deletes a remote topic once `rescue` has succeeded, and copies the topic again from its beginning. The topic is paused meanwhile, so
     /// that the new copy has each record once whatever `on_truncated` says. It stays paused after a failure if the source `was_changed`.
+    /// `before_copy` runs when the new remote topic is still empty, and nothing uses the old positions any more.
     pub(crate) async fn recopy<T>(
         &self,
         PlannedRecopy { sides, deleted: planned }: &PlannedRecopy,
         how: &How,
         rescue: impl Future<Output = Result<T, ControlError>>,
+        before_copy: impl Future<Output = Result<(), ControlError>>,
         was_changed: &AtomicBool,
     ) -> Result<T, ControlError> {
         let (id, DeletedTopic { topic, remote_topic: remote, .. }) = (&sides.flow.id(), planned);
@@ -165,7 +168,8 @@ impl Control {
             )));
         }
         if deleted.is_ok() {
-            self.start_over(sides, (topic, remote), own_configs, how).await.map_err(|error| {
+            let started = self.start_over(sides, (topic, remote), own_configs, how);
+            started.and_then(|()| before_copy).await.map_err(|error| {
                 ControlError::Unfinished(format!(
                     "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow resume {id} --topic {topic}`"
                 ))

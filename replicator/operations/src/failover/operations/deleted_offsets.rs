@@ -18,7 +18,7 @@ use super::progress::{Leg, Place};
 use super::steps::{LISTING_LIMIT, Steps};
 
 /// A commit of this offset says that the group has none. Unlike OffsetDelete, it needs no permission to delete groups.
-const NO_OFFSET: i64 = -1;
+pub(super) const NO_OFFSET: i64 = -1;
 
 /// By group: partitions, by their names at the destination.
 pub(super) type GroupPlaces = BTreeMap<String, Vec<Place>>;

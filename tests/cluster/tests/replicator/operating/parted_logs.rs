@@ -66,6 +66,31 @@ fn a_recopy_saves_nothing_that_the_source_has_or_that_is_discarded() {
 }
 
 #[test]
+fn no_group_keeps_an_offset_of_the_copy_that_a_recopy_has_replaced() {
+    let site = copied("");
+    site.expect("flow update sync_group_offsets_interval_ms=100", 0, &[]);
+    // Each new copy is shorter than the last, so that the old offset would make the group skip a record.
+    for start in 1..=5 {
+        admin::delete_records(&site.east, "orders", 0, start).expect("deleted");
+        site.expect("repair recopy orders --discard --yes", 0, &[]);
+        let synced = format!("orders,0,east.orders,7,{},exact,synced", 7 - start);
+        site.wait_for("status east--west groups --group billing -o csv", &synced);
+    }
+}
+
+#[test]
+fn a_paused_topic_is_compared_with_an_existing_copy_only_after_it_is_resumed() {
+    let mut site = Site::new();
+    topic::create(&site.west, "east.orders", 2, &[]).expect("a topic");
+    fill(&site.west, "east.orders", "record", 0..12);
+    site.write("", "refresh_interval_ms = 1000\npaused_topics = ['orders']");
+    site.start(&[]);
+    site.wait_for("status east--west partitions -o csv", "orders,0,east.orders,paused");
+    site.expect("flow resume east--west --topic orders", 0, &[]);
+    site.wait_for("status east--west partitions -o csv", "orders,0,east.orders,diverged");
+}
+
+#[test]
 fn a_deleted_topic_is_restored_with_its_configs_and_groups() {
     for flow in ["", "offsets = \"same\""] {
         let site = copied(flow);

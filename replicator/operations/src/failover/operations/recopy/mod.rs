@@ -3,6 +3,8 @@
 
 // Which records only the standby has.
 mod comparison;
+// The offsets that groups have in the copy that was replaced.
+mod old_offsets;
 // Producing them at the active side.
 mod restore;
 
@@ -78,7 +80,8 @@ impl FailoverOperations {
             // A failover may have begun meanwhile.
             self.check_replaceable(&flow, Some(topic), saves).await.map(|()| rescued)
         };
-        control.recopy(&planned, how, rescued, &was_changed).await
+        let before_copy = Box::pin(old_offsets::delete(&planned));
+        control.recopy(&planned, how, rescued, before_copy, &was_changed).await
     }
 
     async fn rescue(
