@@ -51,12 +51,15 @@ pub struct Counted {
     pub fork: i64,
     /// The partition has lost records that it had.
     pub is_damaged: bool,
-    /// The offsets and the number of the records behind the fork. It is `None` too if the active side has no such partition: the two logs
-    /// then cannot disagree, so the records are copied when clients return.
+    /// The offsets and the number of the records behind the fork. It is `None` too if the active side has no such partition: the records
+    /// are then copied when clients return, unless clients create that partition, whose way back then stops.
     pub unsent: Option<(Range<i64>, u64)>,
 }
 
 impl Aside {
+    /// The name of the document in the state topic.
+    pub const DOCUMENT: &str = "set-aside";
+
     /// Takes in a count. Records that were set aside earlier stay so if the cleaner or retention has removed them since.
     pub fn count(&mut self, (topic, partition): &Place, counted: Counted) {
         let Counted { topic_id, fork, is_damaged, unsent } = counted;

@@ -156,6 +156,11 @@ impl Planner {
                 {
                     Err(self.outdated_state(&name))
                 }
+                None if matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                    && let Some(state) = self.stop_at_other_history(listing, &name, &view.state).await? =>
+                {
+                    Err(state)
+                }
                 None => self.begins_at(&name, end.map(|(end, _)| end), &predecessors),
             };
             match begin {
@@ -315,7 +320,7 @@ impl Planner {
         live.requests.get(name).is_some_and(|request| matches!(request.kind, RequestKind::Reset { .. }))
     }
 
-    fn reset_command(&self, name: &TopicPartition) -> String {
+    pub(super) fn reset_command(&self, name: &TopicPartition) -> String {
         format!(
             "strait repair reset {} {} --partition {}",
             self.context.flow.id(),

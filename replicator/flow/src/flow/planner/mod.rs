@@ -26,6 +26,8 @@ mod leaders;
 mod listed_at;
 // Metadata of both clusters.
 mod listing;
+// Remote partitions with a history that the source lacks.
+mod other_history;
 // How often clusters are asked.
 mod pacing;
 // First positions of partitions, and recreated topics.

@@ -8,15 +8,22 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 
-use super::Planner;
 use super::listing::Listing;
+use super::{PlanError, Planner, PlannerContext};
+use crate::state_topic::{Isolation, StateView};
 
 /// The status shows a stop within this time.
 const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 const LOOK_INTERVAL: Duration = Duration::from_secs(3);
 /// A partition in one of these states may still be waiting for that decision.
-const UNDECIDED: [StateName; 5] =
-    [StateName::Recreated, StateName::Paused, StateName::Standby, StateName::Waiting, StateName::Unreachable];
+const UNDECIDED: [StateName; 6] = [
+    StateName::Recreated,
+    StateName::Diverged,
+    StateName::Paused,
+    StateName::Standby,
+    StateName::Waiting,
+    StateName::Unreachable,
+];
 
 /// Both maps are by remote topic.
 #[derive(Default)]
@@ -40,6 +47,26 @@ impl RecreatedTopics {
 }
 
 impl Planner {
+    /// Keeps the configs of remote topics that were there before the flow had a position in them, and that may have another history.
+    pub(super) async fn look_for_other_histories(&mut self, listing: &Listing) -> Result<(), PlanError> {
+        let unknown = Vec::from_iter(listing.selected.iter().filter_map(|(topic, remote)| {
+            let is_known =
+                self.recreated.source_ids.contains_key(remote) || stored_id(&self.context, topic).is_some();
+            listing.target.topics.get(remote).filter(|_| !is_known).map(|found| (topic, remote, found.id))
+        }));
+        if unknown.is_empty() {
+            return Ok(());
+        }
+        let mut view = StateView::without_positions();
+        self.context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+        for (topic, remote, id) in unknown {
+            if self.may_have_other_history(listing, &TopicPartition::new(topic, 0), &view.state)? {
+                self.recreated.kept.insert(remote.clone(), (id, Instant::now()));
+            }
+        }
+        Ok(())
+    }
+
     /// Finds the remote topics whose configs must not change now.
     pub(super) fn look_for_recreated(&mut self, listing: &Listing) {
         let (context, RecreatedTopics { source_ids, kept, looked_at }) = (&self.context, &mut self.recreated);
@@ -51,10 +78,7 @@ impl Planner {
             else {
                 continue;
             };
-            let stored = || {
-                let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, i32::MAX);
-                context.stored.range(all).next().map(|(_, position)| position.source_topic_id)
-            };
+            let stored = || stored_id(context, topic);
             if source_ids.insert(remote.clone(), id).or_else(stored).is_some_and(|earlier| earlier != id) {
                 kept.insert(remote.clone(), (own_id, Instant::now()));
             }
@@ -72,4 +96,10 @@ impl Planner {
             remote_id(remote) == Some(*id) && (since.elapsed() < SHOWN_WITHIN || undecided.contains(remote))
         });
     }
+}
+
+/// The id that a source topic had according to the shard's stored positions.
+fn stored_id(context: &PlannerContext, topic: &str) -> Option<Uuid> {
+    let all = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, i32::MAX);
+    context.stored.range(all).next().map(|(_, position)| position.source_topic_id)
 }

@@ -39,6 +39,9 @@ impl Planner {
         if !is_first {
             return Ok(Vec::new());
         }
+        if may_create {
+            self.look_for_other_histories(listing).await?;
+        }
         self.look_for_recreated(listing);
         requests.alter.retain(|remote, _| !self.recreated.keeps(remote));
         let drift = self.find_drift(listing, &requests.alter);

@@ -163,14 +163,37 @@ fn a_restore_can_be_repeated_after_its_last_record() {
     assert_equal(&site, expected("record", 0..10));
 }
 
-#[test]
-fn a_topic_is_restored_to_a_cluster_that_has_replaced_the_source() {
+fn with_replaced_source() -> Site {
     let mut site = copied("");
     site.stop();
     site.east = Kafka::start(OURS).expect("an empty cluster");
     site.write("", "refresh_interval_ms = 1000");
     site.start(&[]);
     site.expect("flow restart east--west", 0, &[]);
+    site
+}
+
+#[test]
+fn a_topic_that_is_created_at_a_replaced_source_stops_until_somebody_chooses() {
+    let new = || expected("new", 0..3);
+    for (command, orders) in [("restore", [new(), expected("record", 0..10)].concat()), ("recopy", new())] {
+        let site = with_replaced_source();
+        topic::create(&site.east, "orders", 2, &["segment.ms=77777777"]).expect("a topic");
+        fill(&site.east, "orders", "new", 0..3);
+        let repair = format!("repair {command} east--west orders");
+        site.wait_for("status east--west partitions -o csv", &format!("`strait {repair}`"));
+        assert_eq!(values(&site.west, "east.orders").expect("records"), expected("record", 0..10));
+        let segment_ms = || admin::configs(&site.west, "east.orders").expect("configs").remove("segment.ms");
+        assert_ne!(segment_ms().as_deref(), Some("77777777"));
+        site.expect(&format!("{repair} --yes"), 0, &[]);
+        assert_equal(&site, orders);
+        assert_eq!(segment_ms().as_deref(), Some("77777777"));
+    }
+}
+
+#[test]
+fn a_topic_is_restored_to_a_cluster_that_has_replaced_the_source() {
+    let site = with_replaced_source();
     site.wait_for("repair restore east--west orders --dry-run -o csv", "orders,east.orders,10,0");
     site.expect("repair restore east--west orders --yes", 0, &[]);
     assert_equal(&site, expected("record", 0..10));

@@ -32,7 +32,7 @@ use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::context::FailoverContext;
 
-const ASIDE: &Document<Aside> = &Document::new("set-aside");
+const ASIDE: &Document<Aside> = &Document::new(Aside::DOCUMENT);
 
 /// What is set aside at the source of a flow. `None` if no count has ever found unsent records there.
 pub(super) fn stored(context: &FailoverContext, flow: &Flow) -> Result<Option<Aside>, NotDone> {
