@@ -22,6 +22,7 @@ use tracing::{error, info, warn};
 
 use super::former_replicator::FormerCopy;
 use super::listing::Listing;
+use super::other_history::OtherHistories;
 use super::pacing::PATIENCE;
 use super::positions::Fresh;
 use super::succession::Emptiness;
@@ -144,6 +145,7 @@ impl Planner {
             comparisons.iter().for_each(|comparison| _ = fresh.remove(&comparison.name));
             return Ok(found);
         }
+        let histories = OtherHistories::of(&self.context, &view.state);
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, predecessors, present, warnings, .. } = comparison;
@@ -157,7 +159,7 @@ impl Planner {
                     Err(self.outdated_state(&name))
                 }
                 None if matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
-                    && let Some(state) = self.stop_at_other_history(listing, &name, &view.state).await? =>
+                    && let Some(state) = self.stop_at_other_history(listing, &name, &histories).await =>
                 {
                     Err(state)
                 }

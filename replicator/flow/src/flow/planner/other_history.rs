@@ -2,18 +2,45 @@
 //! have created the topic at the active side although the standby has it already. Appending would mix two histories, so such a partition
 //! counts as recreated.
 
+use std::collections::BTreeMap;
+
 use strait_failover::aside::Aside;
 use strait_replicator_core::copy::PartitionState;
 use strait_replicator_core::state_record::{Key, State};
 use strait_replicator_core::topic_partition::TopicPartition;
 
 use super::listing::Listing;
-use super::{PlanError, Planner};
+use super::{Planner, PlannerContext};
 use crate::configuration::OnLoss;
 use crate::flow::copy_end::RemoteLog;
 use crate::flow::notes::{self, running_way_back};
 use crate::partition_reader::PartitionReader;
-use crate::state_topic::StateError;
+
+/// What the target's state topic says about the histories of a flow's remote topics.
+pub(super) struct OtherHistories {
+    /// By remote topic: the ids of the clusters, besides its source, from which the flow has recorded it as a copy.
+    other_sources: BTreeMap<String, Vec<String>>,
+    /// What is set aside at the target. `None` unless the flow is a derived way back.
+    aside_of_way_back: Option<Aside>,
+}
+
+impl OtherHistories {
+    pub(super) fn of(context: &PlannerContext, target_state: &State) -> Self {
+        let (id, mut other_sources) = (context.flow.id(), BTreeMap::<_, Vec<_>>::new());
+        for (key, _) in target_state.iter() {
+            if let Key::RemoteTopic { flow, source_cluster_id, remote_topic } = key
+                && *flow == id
+                && *source_cluster_id != context.source_cluster_id
+            {
+                other_sources.entry(remote_topic.clone()).or_default().push(source_cluster_id.clone());
+            }
+        }
+        // A damaged document does not show that anything was saved.
+        let aside = || notes::document(target_state, &context.flow.pair_id(), Aside::DOCUMENT).ok().flatten();
+        let aside_of_way_back = running_way_back(target_state, &id).map(|_| aside().unwrap_or_default());
+        Self { other_sources, aside_of_way_back }
+    }
+}
 
 impl Planner {
     /// The state in which a new partition is held, given that its remote partition has no record of the source.
@@ -21,15 +48,15 @@ impl Planner {
         &self,
         listing: &Listing,
         name: &TopicPartition,
-        target_state: &State,
-    ) -> Result<Option<PartitionState>, PlanError> {
+        known: &OtherHistories,
+    ) -> Option<PartitionState> {
         let (flow, topic, (remote, partition)) = (&self.context.flow, &name.topic, self.remote(name));
-        if !self.may_have_other_history(listing, name, target_state)? {
-            return Ok(None);
+        if !self.may_have_other_history(listing, name, known) {
+            return None;
         }
         let reader = PartitionReader::new(self.context.target.clone(), remote.clone(), partition).committed();
         let (id, source, target) = (flow.id(), &flow.source, &flow.target);
-        Ok(match RemoteLog::read(&reader).await {
+        match RemoteLog::read(&reader).await {
             Ok(log) => log.has_records().then(|| PartitionState::Diverged {
                 detail: format!(
                     "{remote} at {target} has an earlier history of this topic, which {source} lacks. To give {source} that history, run \
@@ -39,7 +66,7 @@ impl Planner {
                 ),
             }),
             Err(error) => Some(PartitionState::Unreachable { detail: error.to_string() }),
-        })
+        }
     }
 
     /// Whether the flow would stop at any records in the remote partition that are not those of the source.
@@ -47,46 +74,20 @@ impl Planner {
         &self,
         listing: &Listing,
         name: &TopicPartition,
-        target_state: &State,
-    ) -> Result<bool, PlanError> {
-        let (topic, (remote, _)) = (&name.topic, self.remote(name));
-        Ok(self.context.flow.loss_policies(topic).on_recreated == OnLoss::Stop
-            && self.context.selection.is_of_applications(topic)
-            && (self.was_copied_from_other_cluster(listing, (topic, &remote), target_state)
-                || self.was_created_beside_original(listing, name, target_state)?))
-    }
-
-    fn was_copied_from_other_cluster(
-        &self,
-        listing: &Listing,
-        (topic, remote): (&str, &str),
-        state: &State,
+        known: &OtherHistories,
     ) -> bool {
-        let id = self.context.flow.id();
+        let (topic, remote) = (&name.topic, self.remote(name));
         // A topic that keeps its name also has a record for each cluster before the source.
-        let mut present = Vec::from_iter(listing.origins.upstream_clusters(topic));
-        present.push(&self.context.source_cluster_id);
-        state.iter().any(|(key, _)| {
-            matches!(key, Key::RemoteTopic { flow, source_cluster_id, remote_topic }
-                if *flow == id && remote_topic == remote && !present.contains(&source_cluster_id.as_str()))
-        })
-    }
-
-    /// Records that are set aside have been saved, and the way back may continue behind them.
-    fn was_created_beside_original(
-        &self,
-        listing: &Listing,
-        name: &TopicPartition,
-        state: &State,
-    ) -> Result<bool, PlanError> {
-        let (flow, original) = (&self.context.flow, self.remote(name));
-        if running_way_back(state, &flow.id()).is_none()
-            || self.is_original(listing, &name.topic, &original.0)
-        {
-            return Ok(false);
-        }
-        let aside: Option<Aside> =
-            notes::document(state, &flow.pair_id(), Aside::DOCUMENT).map_err(StateError::from)?;
-        Ok(aside.is_none_or(|aside| aside.get(&original).is_none()))
+        let is_upstream =
+            |id: &String| listing.origins.upstream_clusters(topic).any(|upstream| upstream == id);
+        let has_replaced_source =
+            known.other_sources.get(&remote.0).is_some_and(|ids| !ids.iter().all(is_upstream));
+        // Records that are set aside have been saved, so the way back may continue behind them.
+        let is_beside_original =
+            known.aside_of_way_back.as_ref().is_some_and(|aside| aside.get(&remote).is_none())
+                && !self.is_original(listing, topic, &remote.0);
+        (has_replaced_source || is_beside_original)
+            && self.context.flow.loss_policies(topic).on_recreated == OnLoss::Stop
+            && self.context.selection.is_of_applications(topic)
     }
 }

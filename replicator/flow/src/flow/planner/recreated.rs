@@ -9,6 +9,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 
 use super::listing::Listing;
+use super::other_history::OtherHistories;
 use super::{PlanError, Planner, PlannerContext};
 use crate::state_topic::{Isolation, StateView};
 
@@ -59,8 +60,9 @@ impl Planner {
         }
         let mut view = StateView::without_positions();
         self.context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+        let known = OtherHistories::of(&self.context, &view.state);
         for (topic, remote, id) in unknown {
-            if self.may_have_other_history(listing, &TopicPartition::new(topic, 0), &view.state)? {
+            if self.may_have_other_history(listing, &TopicPartition::new(topic, 0), &known) {
                 self.recreated.kept.insert(remote.clone(), (id, Instant::now()));
             }
         }
