@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strait_client::Cluster;
 use strait_failover::group_round::Commits;
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::Findings;
@@ -18,7 +19,7 @@ use super::progress::{Leg, Place};
 use super::steps::{LISTING_LIMIT, Steps};
 
 /// A commit of this offset says that the group has none. Unlike OffsetDelete, it needs no permission to delete groups.
-pub(super) const NO_OFFSET: i64 = -1;
+const NO_OFFSET: i64 = -1;
 
 /// By group: partitions, by their names at the destination.
 pub(super) type GroupPlaces = BTreeMap<String, Vec<Place>>;
@@ -115,11 +116,15 @@ impl Steps {
 }
 
 /// Returns the groups whose offsets the destination has refused to delete, each with the error.
-pub(super) async fn delete(leg: &Leg, deleted: &GroupPlaces) -> Result<BTreeMap<String, String>, NotDone> {
+pub(super) async fn delete(
+    cluster: &Cluster,
+    alias: &str,
+    deleted: &GroupPlaces,
+) -> Result<BTreeMap<String, String>, NotDone> {
     let commits = Commits::from_iter(deleted.iter().map(|(id, places)| {
         (id.clone(), places.iter().map(|place| (place.clone(), (NO_OFFSET, String::new()))).collect())
     }));
-    commit_each(&leg.target, &leg.flow.target, &commits).await
+    commit_each(cluster, alias, &commits).await
 }
 
 async fn synced_groups(leg: &Leg) -> Result<SyncedGroups, NotDone> {

@@ -109,7 +109,7 @@ impl Steps {
         for place in self.delete_records(&leg, &ends, findings).await? {
             deleted.remove(&place);
         }
-        for (group, error) in deleted_offsets::delete(&leg, &groups).await? {
+        for (group, error) in deleted_offsets::delete(&leg.target, &leg.flow.target, &groups).await? {
             groups.remove(&group);
             let (source, target) = (&leg.flow.source, &leg.flow.target);
             findings.note_gap(format!(

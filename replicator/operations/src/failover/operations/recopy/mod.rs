@@ -5,7 +5,7 @@
 mod comparison;
 // The offsets that groups have in the copy that was replaced.
 mod old_offsets;
-// Producing them at the active side.
+// Producing the standby's records at the active side.
 mod restore;
 
 use std::sync::atomic::AtomicBool;
