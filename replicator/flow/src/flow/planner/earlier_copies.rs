@@ -149,16 +149,17 @@ impl Planner {
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, predecessors, present, warnings, .. } = comparison;
+            let has_no_copy = matches!(end, Ok((CopyEnd::Nothing { .. }, _)));
             let begin = match unsettled {
                 Some(_) => Err(PartitionState::Waiting),
-                None if log.1 == 0 && matches!(end, Ok((CopyEnd::Nothing { .. }, _))) => Ok(None),
-                None if matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                None if log.1 == 0 && has_no_copy => Ok(None),
+                None if has_no_copy
                     && self.is_outdated(&name).await?
                     && self.would_replace_values(listing, &name, &beside).await =>
                 {
                     Err(self.outdated_state(&name))
                 }
-                None if matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                None if has_no_copy
                     && let Some(state) = self.stop_at_other_history(listing, &name, &histories).await =>
                 {
                     Err(state)
