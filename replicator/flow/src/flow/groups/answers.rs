@@ -25,8 +25,8 @@ impl GroupTask {
     }
 
     async fn sync_now(&mut self, asked: &Groups, dry_run: bool) -> Result<Vec<GroupStatus>, SyncError> {
-        if !dry_run && !self.owns_flow() {
-            return Err(SyncError::NotOwner);
+        if !dry_run {
+            self.await_lease().await?;
         }
         let at_target = if dry_run { AtTarget::Look } else { AtTarget::Commit };
         let SyncRound { found, target_error, .. } = self.pass_over(asked, at_target).await?;

@@ -30,11 +30,12 @@ use futures_util::future::{OptionFuture, join};
 use strait_client::{BrokerError, ClientError, Cluster};
 use strait_replicator_core::copy::Route;
 use strait_replicator_core::group::GroupSelection;
+use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::{FlowSelection, PatternError};
 use strait_replicator_core::shares::Shard;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tracing::{debug, warn};
 
 use super::losses::Losses;
@@ -97,7 +98,7 @@ enum SyncError {
     SourceState(#[from] StateError),
     #[error("target: {0}")]
     TargetState(StateError),
-    #[error("another instance runs the flow")]
+    #[error("this instance has not renewed its lease on the flow at the target, so it commits no offsets")]
     NotOwner,
     #[error(transparent)]
     NotRunning(#[from] NotRunningError),
@@ -240,6 +241,14 @@ impl GroupTask {
     /// Whether this instance may write now.
     fn owns_flow(&self) -> bool {
         self.context.lease.borrow().is_valid_at(Instant::now())
+    }
+
+    /// Gives a late renewal the time to arrive.
+    async fn await_lease(&self) -> Result<(), SyncError> {
+        let mut lease = self.context.lease.clone();
+        let is_decided = lease.wait_for(|lease| lease.is_fenced() || lease.is_valid_at(Instant::now()));
+        drop(timeout(LeaseTerms::FLOW.valid_for, is_decided).await);
+        if self.owns_flow() { Ok(()) } else { Err(SyncError::NotOwner) }
     }
 
     /// One pass: gives how many groups were looked at.

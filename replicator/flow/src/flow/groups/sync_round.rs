@@ -16,6 +16,8 @@ use crate::status::{GroupSnapshot, Outcomes, TranslatedGroup};
 const GROUPS_AT_ONCE: usize = 250;
 /// While one step waits for a cluster, the others continue.
 const STEPS_AT_ONCE: usize = 3;
+/// If the lease has lapsed after a look at the target, its groups are looked at again once it is renewed.
+const LOOKS_PER_COMMIT: usize = 3;
 
 /// What is done at the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,13 +109,21 @@ impl GroupTask {
         if shared.at_target == AtTarget::Nothing {
             return Ok((Outcomes::new(), 0));
         }
-        let mut outcomes = self.outcomes(groups, &shared.listed).await?;
-        // Committed at once: who comes, commits and leaves at the target meanwhile must not be set back.
-        let committed = match shared.at_target == AtTarget::Commit && self.owns_flow() {
-            true => self.commit(&shared.committer, groups, &mut outcomes).await?,
-            false => 0,
-        };
-        Ok((outcomes, committed))
+        for _ in 0..LOOKS_PER_COMMIT {
+            let mut outcomes = self.outcomes(groups, &shared.listed).await?;
+            if shared.at_target == AtTarget::Look
+                || outcomes.values().all(|one| one.commits().next().is_none())
+            {
+                return Ok((outcomes, 0));
+            }
+            // Committed at once: who comes, commits and leaves at the target meanwhile must not be set back.
+            if self.owns_flow() {
+                let committed = self.commit(&shared.committer, groups, &mut outcomes).await?;
+                return Ok((outcomes, committed));
+            }
+            self.await_lease().await?;
+        }
+        Err(SyncError::NotOwner)
     }
 }
 

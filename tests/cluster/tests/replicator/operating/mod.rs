@@ -2,6 +2,7 @@
 
 mod drift;
 mod everyday;
+mod lapsed_lease;
 mod parted_logs;
 mod plan;
 mod stranded;
