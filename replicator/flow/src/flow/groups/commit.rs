@@ -122,9 +122,6 @@ impl GroupTask {
                 commits.insert(group.id.clone(), offsets);
             }
         }
-        if commits.is_empty() {
-            return Ok(0);
-        }
         let answers = committer.commit(&commits).await.map_err(SyncError::Target)?;
         let committed = answers.len();
         for (id, answer) in answers {
