@@ -59,6 +59,12 @@ pub enum RequestKind {
     AcceptLoss,
 }
 
+impl Request {
+    pub(super) fn is_reset(&self) -> bool {
+        matches!(self.kind, RequestKind::Reset { .. })
+    }
+}
+
 impl FlowSettings {
     pub fn new(flow: Flow) -> Self {
         Self {

@@ -19,7 +19,7 @@ use super::caught_up::CaughtUp;
 use crate::configuration;
 use crate::configuration::{Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
-use crate::flow::settings::{Request, RequestKind};
+use crate::flow::settings::Request;
 use crate::status::{BehindTransaction, FlowTraffic, PartitionStatus, PartitionTraffic, SourceEnd};
 
 /// Batches below it are put together.
@@ -363,9 +363,7 @@ impl CopiedPartition {
             let detail = "Strait is finding out where an existing copy of the partition ends. If this lasts, the copy has records \
                           that the source lacks, and the partition resumes with the source's next record";
             status.in_state(StateName::Waiting, detail.to_owned())
-        } else if *state == PartitionState::Running
-            && self.request.as_ref().is_some_and(|request| matches!(request.kind, RequestKind::Reset { .. }))
-        {
+        } else if *state == PartitionState::Running && self.request.as_ref().is_some_and(Request::is_reset) {
             // Its position may be a mere placeholder, by which the audit would take an existing copy for stray records.
             status.in_state(StateName::Waiting, "its replication position is being reset".to_owned())
         } else if self.replicator.waits_for_late_requests() {

@@ -32,7 +32,7 @@ use crate::flow::copy_end::{CopyEnd, CopySearch, RemoteLog, Resumed};
 use crate::flow::mm2::take_over::TakeOverError;
 use crate::flow::notes::running_way_back;
 use crate::flow::provenance::WritersBeside;
-use crate::flow::settings::RequestKind;
+use crate::flow::settings::Request;
 use crate::partition_reader::{PartitionError, PartitionReader};
 use crate::state_topic::{Isolation, StateView};
 
@@ -320,7 +320,7 @@ impl Planner {
     /// Whether an operator has decided where the partition continues.
     fn is_reset(&self, name: &TopicPartition) -> bool {
         let live = self.context.live.borrow();
-        live.requests.get(name).is_some_and(|request| matches!(request.kind, RequestKind::Reset { .. }))
+        live.requests.get(name).is_some_and(Request::is_reset)
     }
 
     pub(super) fn reset_command(&self, name: &TopicPartition) -> String {
