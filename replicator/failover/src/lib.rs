@@ -71,10 +71,8 @@ pub mod scale;
 pub mod reverse_start;
 // Where the target was opened.
 pub mod switch_point;
-// Offsets that a resting flow need not read.
-pub mod returned_range;
-// Whether that flow may continue behind them.
-pub mod unsent_range;
+// The offsets of a standby that hold copies.
+pub mod copies;
 // Whether both sides hold the same records.
 pub mod verification;
 

@@ -15,6 +15,7 @@ use bytes::Bytes;
 use strait_client::{
     ClientError, Cluster, ConnectionError, IsolationLevel, ListOffsetsAt, UnsupportedApiError,
 };
+use strait_failover::copies::Copies;
 use strait_replicator_core::copy::{Identity, is_hole_filler};
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules};
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
@@ -67,7 +68,7 @@ pub struct PartitionReader {
     wanted: Option<Arc<BTreeSet<i64>>>,
     rules: Arc<RecordRules>,
     /// Offsets that [`Self::read`] need not fetch.
-    skipped: Range<i64>,
+    skipped: Copies,
     ahead: Option<ReadAhead>,
 }
 
@@ -104,7 +105,7 @@ impl PartitionReader {
             left_out: Arc::default(),
             wanted: None,
             rules: Arc::default(),
-            skipped: 0..0,
+            skipped: Copies::default(),
             ahead: None,
         }
     }
@@ -130,7 +131,7 @@ impl PartitionReader {
     }
 
     /// Lets [`Self::read`] jump over these offsets.
-    pub fn skipping(self, skipped: Range<i64>) -> Self {
+    pub fn skipping(self, skipped: Copies) -> Self {
         Self { skipped, ..self }
     }
 
@@ -286,18 +287,16 @@ impl PartitionReader {
     ) -> Result<(), PartitionError> {
         let (mut offset, end) = (offsets.start, offsets.end);
         while offset < end {
-            if self.skipped.contains(&offset) {
-                offset = self.skipped.end;
-                continue;
+            offset = self.skipped.next_other(offset);
+            if offset >= end {
+                break;
             }
             let before = offset;
             for batch in self.batches(leader, offset).await? {
                 offset = offset.max(batch.next_offset);
-                for record in batch
-                    .records
-                    .into_iter()
-                    .filter(|record| record.offset >= before && !self.skipped.contains(&record.offset))
-                {
+                for record in batch.records.into_iter().filter(|record| {
+                    record.offset >= before && self.skipped.next_other(record.offset) == record.offset
+                }) {
                     if !take(record) {
                         return Ok(());
                     }

@@ -222,6 +222,11 @@ impl OffsetMap {
         }
     }
 
+    /// The runs that are stored with the position, in order.
+    pub fn newest_runs(&self) -> impl Iterator<Item = Run> {
+        self.open.iter().copied()
+    }
+
     /// The places of all chunks, oldest first.
     pub fn chunks(&self) -> impl ExactSizeIterator<Item = &ChunkPlace> {
         self.sealed.iter()
@@ -255,6 +260,10 @@ impl OffsetMap {
 }
 
 impl Run {
+    pub fn target_offsets(self) -> std::ops::Range<i64> {
+        self.target_base..self.target_end()
+    }
+
     fn source_end(&self) -> i64 {
         self.source_base + self.count
     }

@@ -105,15 +105,6 @@ impl StoredPosition {
         self.noticed_loss.at_source.map(|truncation| truncation.offset)
     }
 
-    /// The sum of the sequences of all origins. `None` if the position has none.
-    pub fn total_sequence(&self) -> Option<Sequence> {
-        self.sequences
-            .iter()
-            .map(|(_, sequence)| i64::from(*sequence))
-            .reduce(i64::wrapping_add)
-            .map(Sequence::from_offset)
-    }
-
     /// This position behind source offsets that have only copies of the target's records, whose originals are below `target_end`. `None`
     /// if the partition has unfinished work at this position.
     pub fn passing_to(&self, source_offset: i64, target_end: i64) -> Option<Self> {

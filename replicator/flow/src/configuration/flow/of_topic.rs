@@ -30,11 +30,6 @@ impl Flow {
         self.topic_settings.iter().filter(is_for).find_map(setting)
     }
 
-    /// Whether a partition of the topic waits for a person when retention has overtaken its copy.
-    pub fn stops_at_retention_gap(&self, topic: &str) -> bool {
-        self.loss_policies(topic).on_retention_gap == OnLoss::Stop
-    }
-
     pub(crate) fn loss_policies(&self, topic: &str) -> LossPolicies {
         let of_topic = |setting: fn(&TopicSettings) -> Option<OnLoss>| self.of_topic(topic, setting);
         // No repair covers heartbeats, and a partition that has stopped would abort the next move.

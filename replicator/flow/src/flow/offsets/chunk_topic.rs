@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strait_client::Cluster;
-use strait_replicator_core::offset_map::{Chunk, ChunkError, ChunkPlace, SealedChunk, StoredChunk};
+use strait_failover::copies::Copies;
+use strait_replicator_core::offset_map::{Chunk, ChunkError, ChunkPlace, Run, SealedChunk, StoredChunk};
 use strait_replicator_core::state_record::{Key, StateRecordError, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::Record;
@@ -136,6 +137,19 @@ impl ChunkTopic {
         });
         read.await?;
         Ok(chunks.into_iter().map(|(name, chunks)| (name, chunks.into_values().collect())).collect())
+    }
+
+    /// The target offsets that the runs of each chunk cover, by the offset at which it is stored. A damaged chunk is left out.
+    pub(super) async fn written(&self) -> Result<BTreeMap<i64, Copies>, InternalTopicError> {
+        let mut written = BTreeMap::new();
+        let read = self.topic.read(|record| {
+            let runs = self.chunk_of(&record).ok().flatten().and_then(|(_, chunk, _)| chunk.runs().ok());
+            written.extend(
+                runs.map(|runs| (record.offset, runs.into_iter().map(Run::target_offsets).collect())),
+            );
+        });
+        read.await?;
+        Ok(written)
     }
 
     /// The chunk that was stored: in a topic that was recreated there may be another at its offset.

@@ -148,32 +148,43 @@ impl PeerOffsets {
         let mut known = self.known.lock().await;
         self.follow(&mut known).await?;
         self.read_chunks(&mut known).await;
-        let Known { view, chunks, .. } = &*known;
-        let (mut losses, mut accepted) = (self.losses(&view.state, false), self.losses(&view.state, true));
-        let mut copied = Vec::new();
-        for (key, value) in view.state.iter() {
-            let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
-                (key, value)
-            else {
-                continue;
-            };
-            if *flow != self.shard.flow || *source_cluster_id != self.source_cluster_id {
-                continue;
+        let state = &known.view.state;
+        let (mut losses, mut accepted) = (self.losses(state, false), self.losses(state, true));
+        let copied = self.maps_in(&known).map(|(name, position, map)| CopiedPartition {
+            source_topic_id: position.source_topic_id,
+            begin: map.translates_from(),
+            end: map.end(),
+            losses: losses.remove(&name).unwrap_or_default(),
+            accepted_losses: accepted.remove(&name).unwrap_or_default(),
+            refill: position.refill(),
+            name,
+        });
+        Ok(copied.collect())
+    }
+
+    /// The map of each partition, with the places of its chunks.
+    pub(super) async fn all_maps(&self) -> Result<Vec<(TopicPartition, OffsetMap)>, StateError> {
+        let mut known = self.known.lock().await;
+        self.follow(&mut known).await?;
+        known.chunks_read_at = None;
+        self.read_chunks(&mut known).await;
+        Ok(self.maps_in(&known).map(|(name, _, map)| (name, map)).collect())
+    }
+
+    fn maps_in<'a>(
+        &'a self,
+        known: &'a Known,
+    ) -> impl Iterator<Item = (TopicPartition, &'a StoredPosition, OffsetMap)> {
+        known.view.state.iter().filter_map(|record| match record {
+            (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
+                if *flow == self.shard.flow && *source_cluster_id == self.source_cluster_id =>
+            {
+                let (name, mut map) = (TopicPartition::new(topic, *partition), map_of(position));
+                map.restore_stored(chunks_of(&known.chunks, &name, position.source_topic_id));
+                Some((name, position, map))
             }
-            let name = TopicPartition { topic: topic.clone(), partition: *partition };
-            let mut map = map_of(position);
-            map.restore_stored(chunks_of(chunks, &name, position.source_topic_id));
-            copied.push(CopiedPartition {
-                source_topic_id: position.source_topic_id,
-                begin: map.translates_from(),
-                end: map.end(),
-                losses: losses.remove(&name).unwrap_or_default(),
-                accepted_losses: accepted.remove(&name).unwrap_or_default(),
-                refill: position.refill(),
-                name,
-            });
-        }
-        Ok(copied)
+            _ => None,
+        })
     }
 
     /// Source offsets that are in the ledger, by partition. Those of an earlier topic of the same name do not count.

@@ -1,7 +1,13 @@
 //! Translates offsets by what a flow has stored at its target. This needs neither a running flow nor its source.
 
+use std::collections::BTreeMap;
+use std::error::Error;
+
 use strait_client::Cluster;
+use strait_failover::Place;
+use strait_failover::copies::Copies;
 use strait_replicator_core::group::ByPartition;
+use strait_replicator_core::offset_map::Run;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -86,6 +92,21 @@ impl StoredOffsets {
     /// All partitions that the flow has copied.
     pub async fn partitions(&self) -> Result<Vec<CopiedPartition>, StateError> {
         self.maps.copied().await
+    }
+
+    /// The offsets of the target that hold the copies of each partition. It reads all chunks of the maps that have any.
+    pub async fn written(&self) -> Result<BTreeMap<Place, Copies>, Box<dyn Error + Send + Sync>> {
+        let maps = self.maps.all_maps().await?;
+        let in_chunks = match maps.iter().any(|(_, map)| map.chunks().len() > 0) {
+            true => self.maps.map_topic.written().await?,
+            false => BTreeMap::new(),
+        };
+        let written = maps.into_iter().map(|(name, map)| {
+            let older = map.chunks().filter_map(|place| in_chunks.get(&place.stored_at));
+            let ranges = older.flat_map(|copies| copies.ranges().iter().cloned());
+            ((name.topic, name.partition), ranges.chain(map.newest_runs().map(Run::target_offsets)).collect())
+        });
+        Ok(written.collect())
     }
 
     /// Gives one answer for each offset, in order. In both directions topics have their names at the source.

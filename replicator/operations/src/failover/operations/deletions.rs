@@ -13,7 +13,6 @@ use super::deleted_offsets::{self, GroupPlaces};
 use super::erased_records::{Erasures, Look};
 use super::outcome::{Done, NotDone, counted};
 use super::progress::{Leg, Offsets, Place, listed, named};
-use super::returned_ranges;
 use super::steps::{LISTING_LIMIT, Steps};
 
 /// What the active side lacks, as far as a quick look tells. In most moves that is nothing.
@@ -105,7 +104,6 @@ impl Steps {
             self.erasures(direction, &log_starts, Look::AtLogs)
         )?;
         let ends = Vec::from_iter(deleted.iter().map(|(place, gone)| (place.clone(), gone.end)));
-        Box::pin(returned_ranges::cover(self, &leg, direction.opposite(), &ends)).await?;
         for place in self.delete_records(&leg, &ends, findings).await? {
             deleted.remove(&place);
         }

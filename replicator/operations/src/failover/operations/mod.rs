@@ -100,8 +100,8 @@ mod request;
 mod resumption;
 // Moves that would shorten a retention.
 mod retention;
-// What was copied to the source of a resting flow.
-mod returned_ranges;
+// The offsets of a standby that hold copies.
+mod copies;
 // Groups that a failover moves backwards.
 mod rewinds;
 // One request, action after action.
@@ -324,7 +324,6 @@ impl FailoverOperations {
             self.source_growth.watch(self),
             grants::keep_stored(context),
             rewinds::keep_stored(context),
-            returned_ranges::keep_stored(context),
             acl_changes::keep_stored(self)
         );
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Cluster;
+use strait_failover::copies::Copies;
 use strait_replicator_core::group::{ByPartition, Translated};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{Direction as Way, FlowHandle, StoredOffsets};
@@ -98,6 +99,12 @@ impl OffsetMap {
             .into_iter()
             .map(|one| ((one.name.topic, one.name.partition), one.begin.target))
             .collect())
+    }
+
+    /// The offsets of the target that hold the copies of each partition, by the stored map.
+    pub(super) async fn written(&self) -> Result<BTreeMap<Place, Copies>, NotDone> {
+        let Some(stored) = self.stored() else { return Ok(BTreeMap::new()) };
+        stored.written().await.map_err(|error| NotDone::at_cluster(&self.alias, &error))
     }
 
     /// Offsets without an answer belong to partitions that the flow has not copied.

@@ -49,7 +49,8 @@ impl Steps {
                 if self.asked.kind == OperationKind::Reverse || !self.asked.reverse_ran {
                     Box::pin(self.check_reverse_keeps_retention(findings)).await?;
                 }
-                Box::pin(unsent::count(self, findings)).await
+                let stray_at_ms = with.verifications.audits.left_sides.stray_write_at_ms(&self.placement()?);
+                Box::pin(unsent::count(self, stray_at_ms.is_some(), findings)).await
             }
             Action::FeedStandby => Box::pin(self.feed(direction, findings)).await,
             Action::Replay => {

@@ -1,108 +1,90 @@
 //! Lets a flow that has rested continue behind the records that were copied to its source meanwhile.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use strait_client::IsolationLevel;
-use strait_failover::operation::Direction;
-use strait_failover::report::Findings;
-use strait_failover::unsent_range::UnsentRange;
-use strait_replicator_core::copy::{PartitionLedger, StateName};
-use strait_replicator_core::state_record::{State, StoredPosition};
+use strait_failover::copies::Copies;
+use strait_replicator_core::copy::PartitionLedger;
+use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_core::topic_partition::TopicPartition;
-use strait_replicator_flow::partition_reader::first_in;
+use strait_replicator_flow::partition_reader::PartitionReader;
 
+use super::copies;
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, losses_in, read_each, starts_at};
-use super::returned_ranges;
+use super::progress::{Place, losses_in, read_each, read_from, starts_at};
+use super::starting::Starting;
 use super::steps::Steps;
-
-/// Moves each position over its returned range, unless a record before that range has yet to be copied. The flow must be held.
-pub(super) async fn pass_returned(
-    steps: &Steps,
-    direction: Direction,
-    findings: &mut Findings,
-) -> Result<(), NotDone> {
-    let leg = &steps.leg(direction).await?;
-    let ranges = returned_ranges::confirmed(steps, leg, direction.opposite()).await?;
-    if ranges.is_empty() {
-        return Ok(());
-    }
-    let (flow, source_cluster_id) = (leg.flow.id(), leg.source_id().await?);
-    let (mut positions, opposite) =
-        (leg.stored().await?, steps.leg(direction.opposite()).await?.stored().await?);
-    let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ranges.keys().cloned())).await?;
-    let mut ledgers = ledgers(&*leg.target_state().await?, &flow, &source_cluster_id);
-    let partitions = Vec::from_iter(ranges.into_iter().filter_map(|(place, returned)| {
-        let (name, position) = (TopicPartition::new(&place.0, place.1), positions.remove(&place)?);
-        let copied = opposite.get(&(leg.remote_topic(&place.0), place.1))?;
-        let may_pass = position.source_offset < returned.end;
-        let passed = position.passing_to(returned.end, copied.source_offset).filter(|_| may_pass)?;
-        let (log_start, ledger) = (*starts.get(&place)?, ledgers.remove(&name).unwrap_or_default());
-        let unsent = UnsentRange::new(position.source_offset..returned.start, log_start, ledger);
-        Some((Resting { place, position, unsent }, passed))
-    }));
-    let uncertain = Vec::from_iter(
-        partitions
-            .iter()
-            .map(|(resting, _)| resting)
-            .filter(|resting| !resting.unsent.is_empty() && !resting.must_stop(leg))
-            .map(|resting| (resting.place.clone(), resting.position.clone())),
-    );
-    let beyond = &leg.copied_beyond(&uncertain).await?;
-    let checked = read_each(partitions, |(resting, passed)| async move {
-        Ok::<_, NotDone>(resting.is_settled(leg, beyond).await?.then_some((resting, passed)))
-    })
-    .await?;
-    let (mut records, mut losses) = (Vec::new(), Vec::new());
-    for (resting, passed) in checked.into_iter().flatten() {
-        losses.extend(
-            resting.unsent.unreported_loss().map(|lost| (resting.place.clone(), lost.start, lost.end - 1)),
-        );
-        records.push((resting.place, passed));
-    }
-    if let Some(lost) = leg.report_losses(&steps.context, StateName::RetentionGap, losses).await? {
-        findings.note_gap(format!("{} has deleted offsets that {flow} had not copied; `strait status {flow} losses` lists them: {lost}", leg.flow.source));
-    }
-    leg.store_positions(records).await
-}
 
 /// A partition of the flow.
 struct Resting {
     place: Place,
     position: StoredPosition,
-    unsent: UnsentRange,
+    /// The position behind the last copy.
+    passed: StoredPosition,
+    copies: Copies,
+    ledger: PartitionLedger,
+}
+
+/// Moves each position behind the copies, unless a record before their end has yet to be copied. The flow must be held.
+pub(super) async fn pass_copies(steps: &Steps, starting: &Starting) -> Result<(), NotDone> {
+    let Starting { leg, opposite, direction, .. } = starting;
+    let found = copies::behind_positions(steps, leg, direction.opposite()).await?;
+    if found.is_empty() {
+        return Ok(());
+    }
+    // The count has reported the unsent records that have expired, but it leaves out those of third clusters.
+    let are_losses_known = steps.is_examined(leg) && leg.passing_producers().await?.is_empty();
+    let (flow, source_id) = (leg.flow.id(), leg.source_id().await?);
+    let (mut positions, copied) = (leg.stored().await?, opposite.stored_as(|at| at.source_offset).await?);
+    let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(found.keys().cloned())).await?;
+    let mut ledgers =
+        PartitionLedger::restore(&Vec::from_iter(losses_in(&*leg.target_state().await?, &flow, &source_id)));
+    let partitions = Vec::from_iter(found.into_iter().filter_map(|(place, copies)| {
+        let (position, end) = (positions.remove(&place)?, copies.span()?.end);
+        let passed = position.passing_to(end, *copied.get(&(leg.remote_topic(&place.0), place.1))?)?;
+        // Otherwise the flow reports the deleted offsets that may have held something else than copies.
+        let is_known =
+            are_losses_known || copies.next_other(position.source_offset) >= end.min(*starts.get(&place)?);
+        let ledger = ledgers.remove(&TopicPartition::new(&place.0, place.1)).unwrap_or_default();
+        (is_known && position.source_offset < end).then_some(Resting {
+            place,
+            position,
+            passed,
+            copies,
+            ledger,
+        })
+    }));
+    let uncertain = partitions.iter().filter(|one| one.first_other() == one.position.source_offset);
+    let uncertain = Vec::from_iter(uncertain.map(|one| (one.place.clone(), one.position.clone())));
+    let (beyond, returning) =
+        (&leg.copied_beyond(&uncertain).await?, &Arc::new(leg.returning_producers().await?));
+    let checked = read_each(partitions, |resting| async move {
+        let reader = leg.isolated(leg.copied_reader(&resting.place)).without(returning.clone());
+        // Only the flow can count off the records that a killed daemon has copied beyond the position.
+        let may_pass = beyond.get(&resting.place) <= Some(&0) && !resting.has_record_to_copy(reader).await?;
+        Ok::<_, NotDone>(may_pass.then_some((resting.place, resting.passed)))
+    });
+    leg.store_positions(checked.await?.into_iter().flatten().collect()).await
 }
 
 impl Resting {
-    fn must_stop(&self, leg: &Leg) -> bool {
-        self.unsent.has_expired() && leg.flow.stops_at_retention_gap(&self.place.0)
+    fn first_other(&self) -> i64 {
+        self.copies.next_other(self.position.source_offset)
     }
 
-    /// Whether every record before the returned range was copied, dropped on purpose, or deleted.
-    async fn is_settled(&self, leg: &Leg, copied_beyond: &Offsets) -> Result<bool, NotDone> {
-        if self.unsent.is_empty() {
-            return Ok(true);
-        }
-
-        // Only the flow can count off the records that a killed daemon has copied beyond the position.
-        if self.must_stop(leg) || copied_beyond[&self.place] > 0 {
+    /// Whether a record before the last copy is neither a copy nor set aside.
+    async fn has_record_to_copy(&self, reader: PartitionReader) -> Result<bool, NotDone> {
+        let (from, end) = (self.first_other(), self.passed.source_offset);
+        if from >= end {
             return Ok(false);
         }
-        let (mut reader, mut left) = (leg.copied_reader(&self.place), self.unsent.kept());
-        if IsolationLevel::from(leg.flow.isolation) == IsolationLevel::ReadCommitted {
-            reader = reader.committed();
-        }
-        // Each round passes one range of the ledger. Markers and aborted records are in none.
-        while !left.is_empty()
-            && let Some(record) = first_in(&reader, left.clone()).await.map_err(NotDone::not_yet)?
-        {
-            let Some(next) = self.unsent.behind_dropped(record.offset) else { return Ok(false) };
-            left.start = next;
-        }
-        Ok(true)
+        let set_aside = self.ledger.refused().map(|(first, last)| first..last + 1);
+        let skipped = self.copies.ranges().iter().cloned().chain(set_aside).chain(Some(end..i64::MAX));
+        let mut has_record = false;
+        read_from(&reader.skipping(skipped.collect()), from, |_| {
+            has_record = true;
+            false
+        })
+        .await?;
+        Ok(has_record)
     }
-}
-
-fn ledgers(state: &State, flow: &str, source_id: &str) -> BTreeMap<TopicPartition, PartitionLedger> {
-    PartitionLedger::restore(&Vec::from_iter(losses_in(state, flow, source_id)))
 }

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Leg;
-use super::resumption::pass_returned;
+use super::resumption::pass_copies;
 use super::starting::Starting;
 use super::steps::Steps;
 use super::{age_limits, aside, deleted_topics, grants, positions};
@@ -318,7 +318,7 @@ async fn prepare(steps: &Steps, starting: &Starting, findings: &mut Findings) ->
         aside::leave_out(steps, starting, findings).await?;
     }
     if exists {
-        pass_returned(steps, starting.direction, findings).await?;
+        pass_copies(steps, starting).await?;
     }
     if starting.has_unsent && !must_refill && starting.is_inverse {
         positions::pass_expired_jump(steps, starting).await?;

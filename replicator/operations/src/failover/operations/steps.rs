@@ -134,13 +134,10 @@ impl Steps {
         self.placement().map(drop)
     }
 
-    /// Whether `leg` is the way back of a flow whose copies have no producer id, and so look like the records of applications.
-    pub(super) fn gets_anonymous_copies(&self, leg: &Leg) -> bool {
-        self.context.control.is_derived(&leg.flow.id())
-            && self
-                .context
-                .applied_flow(&leg.flow.reversed().id())
-                .is_some_and(|flow| !flow.has_producer_id())
+    /// Whether it is known which records only the source of `leg` had when clients left it.
+    pub(super) fn is_examined(&self, leg: &Leg) -> bool {
+        let wanted = self.context.control.wanted(&leg.flow.id());
+        !wanted.has_unsent || wanted.unsent_records.is_some()
     }
 
     /// The flow as it is configured now.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use strait_client::{ClientError, ConnectionError, IsolationLevel};
 use strait_failover::aside::BlockingTransaction;
+use strait_failover::copies::Copies;
 use strait_failover::damage_search::Passage;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::repair::Repair;
@@ -21,7 +22,7 @@ use super::progress::{
     Leg, Offsets, Place, READ_AT_ONCE, has_topic, listed, named, read_each, read_from, starts_at,
 };
 use super::steps::Steps;
-use super::{aside, returned_ranges, stretches};
+use super::{aside, copies, stretches};
 
 /// A failover accepts the losses that the ledger had by then. They are marked only now, so that the failover did not have to wait for it.
 async fn accept_known_losses(steps: &Steps, topics: &[String]) -> Result<(), NotDone> {
@@ -38,8 +39,8 @@ async fn accept_known_losses(steps: &Steps, topics: &[String]) -> Result<(), Not
     Ok(())
 }
 
-/// Reads the source from the end of the copy on.
-pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
+/// Reads the source from the end of the copy on. `has_split_brain` says that applications were seen writing there since clients left.
+pub(super) async fn count(steps: &Steps, has_split_brain: bool, findings: &mut Findings) -> Tried {
     let leg = &steps.leg(Direction::Forward).await?;
     leg.check_nothing_is_hidden().await?;
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
@@ -54,8 +55,10 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     accept_known_losses(steps, &topics).await?;
     let repair = steps.find_damage(leg, findings).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
-    let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
-    let copied = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
+    let mut copies = copies::behind_positions(steps, leg, Direction::Back).await?;
+    // With equal offsets, another writer's record can take the place of a marker, and so leave no gap in the map.
+    copies.retain(|(topic, _), _| !(has_split_brain && leg.flow.keeps_offsets(topic)));
+    let copied = copied_until(leg, (&starts, &ends), &producers, &copies, repair.as_ref()).await?;
     let stretches =
         stretches::account(steps, leg, (&starts, &ends), copied, repair.as_ref(), findings).await?;
     let has_expired = stretches.values().any(|one| one.gone.is_some());
@@ -63,8 +66,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
 
     let mut begun = positions.clone();
     begun.retain(|place, from| {
-        returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
-            < ends[place]
+        copies.get(place).map_or(*from, |copies| copies.next_other(*from)) < ends[place]
     });
     if steps.asked.kind == OperationKind::Reverse {
         note_passing_records(leg, &begun, findings).await?;
@@ -75,8 +77,9 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
                 .copied_reader(&place)
                 .committed()
                 .without(producers.clone())
-                .skipping(returned.get(&place).cloned().unwrap_or_default());
-            async move { count_partition(&reader, from).await }
+                .skipping(copies.get(&place).cloned().unwrap_or_default());
+            let end = ends[&place];
+            async move { count_partition(&reader, from..end).await }
         })
         .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
@@ -238,7 +241,7 @@ pub(super) async fn copied_until(
     leg: &Leg,
     (starts, ends): (&Offsets, &Offsets),
     producers: &Arc<BTreeSet<i64>>,
-    returned: &BTreeMap<Place, Range<i64>>,
+    copies: &BTreeMap<Place, Copies>,
     repair: Option<&Repair>,
 ) -> Result<Offsets, NotDone> {
     let (mut stored, metadata) = (leg.stored().await?, leg.source.metadata().await);
@@ -254,7 +257,7 @@ pub(super) async fn copied_until(
             (None, Some(stored)) => {
                 let offset = stored.source_offset;
                 let is_certain = offset >= end
-                    || returned.get(place).is_some_and(|range| range.contains(&offset) && range.end >= end)
+                    || copies.get(place).is_some_and(|copies| copies.next_other(offset) >= end)
                     || !remote_topics.topics.contains_key(&leg.remote_topic(&place.0));
                 uncertain.extend((!is_certain).then(|| (place.clone(), stored)));
                 offset
@@ -279,9 +282,15 @@ pub(super) async fn copied_until(
     Ok(positions)
 }
 
-async fn count_partition(reader: &PartitionReader, from: i64) -> Result<Option<UnsentPartition>, NotDone> {
+async fn count_partition(
+    reader: &PartitionReader,
+    offsets: Range<i64>,
+) -> Result<Option<UnsentPartition>, NotDone> {
     let mut found: Option<UnsentPartition> = None;
-    read_from(reader, from, |record| {
+    read_from(reader, offsets.start, |record| {
+        if record.offset >= offsets.end {
+            return false;
+        }
         let one = found.get_or_insert_with(|| UnsentPartition {
             topic: reader.topic.clone(),
             partition: reader.partition,

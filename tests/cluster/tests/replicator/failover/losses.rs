@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use strait_cluster_tests::admin;
 use strait_cluster_tests::kafka::OURS;
 use strait_cluster_tests::strait::{Plan, Strait};
-use strait_cluster_tests::wait::{self, Attempt, HANG};
+use strait_cluster_tests::wait::{self, HANG};
 use strait_cluster_tests::world::World;
 
 use super::moves::{await_records, await_reverse, pass};
@@ -42,12 +42,6 @@ fn the_standby_must_hold_what_the_opposite_flow_has_copied() -> Result<()> {
         pair.west.write("east.orders", "b", 4, false)?;
         await_records(&pair.east, "orders", 18)?;
         wait_protected(&mut pair)?;
-        // Until then, the resting flow would take the deleted copies for records that it has yet to copy.
-        wait::until("the returned ranges", HANG, || {
-            let is_stored =
-                pair.east.read("__strait_state")?.iter().any(|one| one.key.contains("returned-ranges"));
-            Ok(if is_stored { Attempt::Done(()) } else { Attempt::NotYet("not stored".to_owned()) })
-        })?;
 
         // First only records from before the move, and then later ones too.
         for deleted in [3, 8] {
