@@ -271,9 +271,7 @@ fn vanished(facts: &Facts, reports: &Reports<'_>, is_meant: impl Fn(&LogId) -> b
 fn false_loss(facts: &Facts) -> Option<Failure> {
     let mut gaps = facts.named.iter().filter(|named| {
         let has_rested = facts.moved.contains(&named.flow) || facts.moved.contains(&named.flow.reversed());
-        has_rested
-            && named.reason.as_deref() == Some("retention_gap")
-            && !facts.hastily_deleted.contains(&named.log)
+        has_rested && named.reason.as_deref() == Some("retention_gap")
     });
     gaps.find_map(|named| {
         let mut listed = facts.ever_at(&named.log, named.first_offset..=named.last_offset);

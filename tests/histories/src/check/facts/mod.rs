@@ -85,8 +85,6 @@ pub(crate) struct Facts {
     pub(crate) refused_commits: Vec<(Site, Option<Topic>, SystemTime)>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
-    /// The logs from which records were deleted before Strait had had time to look at them.
-    pub(in crate::check) hastily_deleted: BTreeSet<LogId>,
     /// The flows that have ever copied without a producer id.
     pub(crate) anonymous_flows: BTreeSet<Pair>,
     /// The flows for which the operator has given up equal offsets on Strait's advice.
@@ -185,7 +183,6 @@ impl Facts {
             early_starts: Vec::new(),
             refused_commits: Vec::new(),
             notes: BTreeSet::new(),
-            hastily_deleted: BTreeSet::new(),
             anonymous_flows: flows().filter(|flow| flow.is_anonymous()).map(|flow| flow.pair).collect(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
@@ -332,9 +329,6 @@ impl Facts {
         let entries = self.logs.get(id).into_iter().flat_map(|log| &log.entries);
         for record in entries.filter(|entry| entry.offset < until).filter_map(|entry| entry.record) {
             self.records[record].deleted_at.insert(id.site);
-            if !self.calm.has_synced(self.records[record].at) {
-                self.hastily_deleted.insert(id.clone());
-            }
         }
     }
 
