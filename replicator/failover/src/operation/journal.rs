@@ -88,6 +88,9 @@ pub struct Operation {
     /// It takes the clients of a gateway along, and has the steps for that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_gateways: bool,
+    /// It is a planned move in a two-way pair, whose flows both keep running. So it only closes a side, drains it, and moves the groups.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_both_flows: bool,
     pub requested_by: String,
     pub reason: String,
     pub approved_by: Option<String>,
@@ -132,6 +135,7 @@ impl Operation {
             is_drill: false,
             source_answered: false,
             has_gateways: false,
+            keeps_both_flows: false,
             requested_by: String::new(),
             reason: String::new(),
             approved_by: None,

@@ -228,8 +228,11 @@ impl Remains {
                 .is_some_and(|last| is_pending && last.kind == OperationKind::Promote && last.reverse_ran);
             let runs_beside =
                 (has_paused_it || back.is_some_and(|role| !role.is_held)) && placement.at_away.is_empty();
-            placement.opposite =
-                if runs_beside { Opposite::TwoWay { renames: false } } else { Opposite::Own };
+            placement.opposite = if runs_beside {
+                Opposite::TwoWay { renames: false }
+            } else {
+                Opposite::Own(CopiedTopics::new())
+            };
         }
         let is_done =
             |kind| last.as_ref().is_some_and(|last| (last.kind, last.state) == (kind, OperationState::Done));

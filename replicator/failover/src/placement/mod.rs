@@ -95,7 +95,7 @@ pub struct Site {
     pub(crate) wants_copy: bool,
     /// The requests to give it a copy since clients left it, and when the last one was aborted.
     pub(crate) attempts: (u32, i64),
-    /// A user has forced the flow that leaves it to run.
+    /// The flow that leaves it runs wherever clients work, because a user has forced that or the pair is a two-way pair.
     pub(crate) is_resumed: bool,
     /// Nobody has confirmed that it is open for the topics of this operation.
     pub must_open: Option<Box<Operation>>,
@@ -362,9 +362,14 @@ impl Placement {
     /// The names that a derived way back needs beside the configured flow. `None` if no move has derived one.
     pub fn way_back_names(&self) -> Option<&CopiedTopics> {
         match &self.opposite {
-            Opposite::Derived(names) => Some(names),
-            _ => None,
+            Opposite::Derived(names) | Opposite::Own(names) => Some(names),
+            Opposite::Absent | Opposite::TwoWay { .. } => None,
         }
+    }
+
+    /// Whether the flow that a user has configured from `away` is only the settings of the way back.
+    pub fn has_own_way_back(&self) -> bool {
+        matches!(self.opposite, Opposite::Own(_))
     }
 
     fn remote_name(&self, topic: &str) -> Option<String> {

@@ -33,7 +33,8 @@ impl Pair {
     }
 
     pub(crate) fn wanted(&self, source: &str) -> Wanted {
-        self.placement.wanted(source, source == "east" || self.opposite.is_some(), String::clone)
+        let is_two_way = matches!(self.opposite, Some(Opposite::TwoWay { .. }));
+        self.placement.wanted(source, source == "east" || is_two_way, String::clone)
     }
 
     pub(crate) fn operation(&self, source: &str, kind: OperationKind, topics: &str) -> Operation {
@@ -176,7 +177,7 @@ fn a_configured_opposite_flow_runs_beside_the_other_only_in_a_two_way_pair() {
     let table: [(&Opposite, Story<'_>, [&str; 2]); 7] = [
         (&same_names, &[("east", Promote, "")], ["", "abc"]),
         (&same_names, &[("east", Promote, ""), ("east", Failback, "")], ["abc", "abc"]),
-        (&Opposite::Own, &[("east", Promote, ""), ("east", Failback, "")], ["abc", ""]),
+        (&Opposite::Own(CopiedTopics::new()), &[("east", Promote, ""), ("east", Failback, "")], ["abc", ""]),
         (&same_names, &[("east", Failover, "")], ["", ""]),
         (&renaming, &[("east", Failover, "")], ["", "abc"]),
         (&same_names, &[("east", Promote, ""), ("west", Promote, "")], ["abc", ""]),
@@ -193,6 +194,33 @@ fn a_configured_opposite_flow_runs_beside_the_other_only_in_a_two_way_pair() {
 }
 
 #[test]
+fn both_flows_of_a_two_way_pair_run_throughout_its_planned_moves() {
+    use Action::*;
+    let mut pair = Pair { opposite: Some(Opposite::TwoWay { renames: false }), ..Pair::new() };
+    for (source, kind, arrival) in [
+        ("east", Promote, "west"),
+        ("east", Failback, "east"),
+        ("east", Promote, "west"),
+        ("west", Promote, "east"),
+    ] {
+        pair.begin(source, Operation { keeps_both_flows: true, ..pair.operation(source, kind, "") });
+        let mut seen = BTreeSet::new();
+        while let Some(next) = next(&pair.placement, &seen) {
+            pair.take(next);
+            assert_eq!(pair.copies(), ["abc", "abc"], "{kind:?} of {source} after {next:?}");
+            if let Next::Do(action) = next {
+                seen.insert(action);
+            }
+        }
+        assert!(pair.placement.has_all_at(arrival));
+        assert!(seen.is_superset(&[Close, Drain, Open, MoveGroups].into()), "{seen:?}");
+    }
+    pair.begin("east", pair.operation("east", Failover, ""));
+    pair.run(None);
+    assert_eq!(pair.copies(), ["", ""], "a failover stops both flows");
+}
+
+#[test]
 fn a_forced_resume_lasts_until_the_next_request() {
     let mut pair = Pair::new().after(Failover, "");
     pair.change(|placement| placement.resume("east"));
@@ -202,7 +230,9 @@ fn a_forced_resume_lasts_until_the_next_request() {
 
 #[test]
 fn a_copy_that_a_failback_could_not_start_is_started_later() {
-    for opposite in [None, Some(Opposite::Own), Some(Opposite::TwoWay { renames: false })] {
+    for opposite in
+        [None, Some(Opposite::Own(CopiedTopics::new())), Some(Opposite::TwoWay { renames: false })]
+    {
         let mut pair = Pair { opposite, ..Pair::new() }.after(Promote, "");
         pair.begin("east", pair.operation("east", Failback, ""));
         pair.run(Some(Next::Do(Action::Feed)));

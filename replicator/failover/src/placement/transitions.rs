@@ -58,10 +58,12 @@ impl Placement {
         }
         if is_outbound == (request.origin == self.home.alias)
             && let Some(opposite) = request.opposite.clone()
-            && (kind != OperationKind::Reverse
-                || matches!(self.opposite, Opposite::Absent | Opposite::Derived(_)))
+            && (kind != OperationKind::Reverse || !matches!(self.opposite, Opposite::TwoWay { .. }))
         {
-            self.opposite = opposite;
+            self.opposite = match (opposite, self.way_back_names()) {
+                (Opposite::Own(_), Some(names)) => Opposite::Own(names.clone()),
+                (opposite, _) => opposite,
+            };
         }
         request.finds_unopened = self.site(&destination).must_open.is_some();
         if !is_outbound {
@@ -69,7 +71,8 @@ impl Placement {
             (standby.wants_copy, standby.attempts.0) =
                 (options.reverse, standby.attempts.0.saturating_add(1));
         }
-        (self.home.is_resumed, self.away.is_resumed) = (false, false);
+        let keeps_both_flows = request.operation.keeps_both_flows;
+        (self.home.is_resumed, self.away.is_resumed) = (keeps_both_flows, keeps_both_flows);
         // A failover opens a side in any case, so whichever side the replaced request has closed can stay closed.
         (self.phase, self.request) = (Phase::Serving, Some(request));
     }
@@ -117,7 +120,8 @@ impl Placement {
             options.deny_writes && (self.denies_writes || !had_others || !is_outbound || self.is_by_way_back);
 
         let is_failover = !request.is_planned();
-        let keeps_copy = is_failover && self.opposite == Opposite::TwoWay { renames: true };
+        let keeps_copy =
+            operation.keeps_both_flows || is_failover && self.opposite == Opposite::TwoWay { renames: true };
         if !keeps_copy {
             self.unfed = self.unfed.with(topics);
         }
@@ -239,7 +243,7 @@ impl Placement {
 
     /// Makes the way back exist.
     pub fn derive_way_back(&mut self, names: CopiedTopics) {
-        self.opposite = Opposite::Derived(names);
+        self.opposite = if self.has_own_way_back() { Opposite::Own(names) } else { Opposite::Derived(names) };
     }
 
     /// Lets the flow that leaves a cluster run without any preparation. If its clients are away, that lasts until the next request.

@@ -40,8 +40,8 @@ pub enum Opposite {
     /// Strait derives it from the configured flow. These are the remote names under which clients work: that of [`PROBE`](crate::way_back::PROBE) for all
     /// that follow a rule, and those that no rule can turn back into the originals.
     Derived(CopiedTopics),
-    /// A user has configured it as the way back.
-    Own,
+    /// The same, but a user has configured a paused flow in that direction, which gives the way back its other settings.
+    Own(CopiedTopics),
     /// It also runs while clients are at home.
     TwoWay {
         /// It writes only to copies that have names of their own, so it can do no harm at a lost cluster.
@@ -85,11 +85,7 @@ impl Placement {
 
     /// The topics that are copied from a cluster to the other one, by their names at home.
     pub(crate) fn copied_from(&self, source: &str) -> TopicSet {
-        let runs_beside = match self.opposite {
-            Opposite::TwoWay { .. } => true,
-            Opposite::Own => self.term == 0,
-            Opposite::Absent | Opposite::Derived(_) => false,
-        };
+        let runs_beside = matches!(self.opposite, Opposite::TwoWay { .. });
         if source != self.home() && self.at_away.is_empty() && runs_beside {
             return TopicSet::ALL;
         }

@@ -71,9 +71,10 @@ pub enum Next {
 /// `seen` has the conditions that the caller has established itself, or given up. `None` means that no request is pending.
 pub fn next(placement: &Placement, seen: &BTreeSet<Action>) -> Option<Next> {
     let request = placement.pending()?;
-    let Operation { kind, options, is_drill, has_gateways, .. } = request.operation;
+    let Operation { kind, options, is_drill, has_gateways, keeps_both_flows, .. } = request.operation;
     let is_planned = request.is_planned();
     let lacks = |action: Action, is_wanted: bool| {
+        let is_wanted = is_wanted && !(keeps_both_flows && action.turns_copy());
         (is_wanted && !request.marks.contains(&action) && !seen.contains(&action)).then_some(Next::Do(action))
     };
     // Clients may have worked at the destination, so it has to follow the origin before anything else can happen.
@@ -220,6 +221,12 @@ impl Action {
                 | AwaitClients
                 | Feed
         )
+    }
+
+    /// Whether it serves to end one direction of copying, or to begin the other.
+    fn turns_copy(self) -> bool {
+        use Action::{CloseStandby, Examine, Feed, FeedStandby, Replay, StopCopy, StopCopyBack};
+        matches!(self, StopCopyBack | CloseStandby | Examine | FeedStandby | Replay | StopCopy | Feed)
     }
 
     /// Whether the journal has a step for it.

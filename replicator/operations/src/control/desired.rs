@@ -111,17 +111,20 @@ pub(super) fn desired(
     for placement in placements.values().flatten() {
         let (id, configured) =
             (placement.flow_from(placement.away()), flows.get(&placement.flow_from(placement.home())));
+        // Unless its file pauses it, a flow of the file makes the pair a two-way pair.
+        let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
+        let is_own = placement.has_own_way_back() && of_file.is_none_or(|flow| flow.paused);
         let Some((names, configured)) =
-            placement.way_back_names().zip(configured).filter(|_| !flows.contains_key(&id))
+            placement.way_back_names().zip(configured).filter(|_| is_own || !flows.contains_key(&id))
         else {
             continue;
         };
         let none = Settings::new();
         let settings =
             changes.get(placement.home()).and_then(|of_target| of_target.get(&id)).unwrap_or(&none);
-        let derived = way_back::of_pair(&configured.flow, names, settings);
+        let derived = way_back::of_pair(&configured.flow, of_file, names, settings);
         flows.extend(
-            desired_flow(&derived, false, settings)
+            desired_flow(&derived, of_file.is_some(), settings)
                 .map(|found| (id, DesiredFlow { derived: Some(derived), ..found })),
         );
     }

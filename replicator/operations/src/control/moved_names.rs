@@ -68,7 +68,7 @@ fn changed_key(before: &Flow, after: &Flow, wanted: &Wanted) -> Option<&'static 
             || !before.may_keep_offsets() && after.may_keep_offsets();
         return name.or(gains_offsets.then_some("offsets")).filter(|_| !wanted.is_held);
     }
-    let away = if wanted.is_held { TopicSet::ALL } else { wanted.left_out.clone() };
+    let away = if wanted.is_held { TopicSet::ALL } else { wanted.left_out.with(&wanted.at_target) };
     if away.is_open_ended() {
         let keeps_offsets =
             before.offsets == after.offsets && before.offsets_of_topics().eq(after.offsets_of_topics());

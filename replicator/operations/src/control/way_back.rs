@@ -19,8 +19,14 @@ pub(crate) fn names_to_keep(flow: &Flow, copied: &CopiedTopics) -> Result<Copied
 }
 
 /// The way back of a flow, to which a user's `changes` have yet to be applied. It keeps the `names` under which moved clients work, even if
-/// a daemon has started with others.
-pub(super) fn of_pair(flow: &Flow, names: &CopiedTopics, changes: &BTreeMap<String, Setting>) -> Flow {
+/// a daemon has started with others. If the file has a table of its `own` for that direction, the pair decides only on topics, names and
+/// offsets.
+pub(super) fn of_pair(
+    flow: &Flow,
+    own: Option<&Flow>,
+    names: &CopiedTopics,
+    changes: &BTreeMap<String, Setting>,
+) -> Flow {
     let is = |key: &str, value: &str| {
         changes.get(key).is_some_and(|change| change.value.trim_matches('"') == value)
     };
@@ -42,7 +48,11 @@ pub(super) fn of_pair(flow: &Flow, names: &CopiedTopics, changes: &BTreeMap<Stri
                 (listed.keys().map(|topic| literal(topic)).collect(), Vec::new());
         }
     }
-    derive(&flow, &listed).unwrap_or_else(|_| {
+    let way_back = match own {
+        Some(own) => with_inverse_names(own.clone(), &flow, &listed),
+        None => derive(&flow, &listed),
+    };
+    way_back.unwrap_or_else(|_| {
         let mut unusable = flow.reversed();
         unusable.paused = true;
         unusable

@@ -1,4 +1,4 @@
-//! The flow that copies back. Strait derives it from the flow, unless the user has configured one.
+//! The flow that copies back. Strait derives it from the flow, except in a two-way pair.
 
 use serde_json::{Map, Value};
 use strait_failover::topic_set::TopicSet;
@@ -38,11 +38,24 @@ pub(super) struct Reverse {
 }
 
 impl FailoverContext {
+    /// Whether a user has configured the opposite flow only as the way back, so that the next move takes it for the settings of that.
+    pub(super) fn has_own_way_back(&self, flow: &Flow) -> bool {
+        let id = flow.reversed().id();
+        let is_home =
+            self.control.newest_placement(flow).is_none_or(|placement| placement.home() == flow.source);
+        is_home
+            && self.flow_of_file(&id).is_none_or(|of_file| of_file.paused)
+            && self
+                .control
+                .flow(&id)
+                .is_some_and(|back| back.is_paused_by_user && restores_names(flow, &back.flow))
+    }
+
     /// The reverse flow for the topics that `flow` selects, of which it has copied `copied`.
     pub(super) fn reverse_of(&self, flow: &Flow, copied: &CopiedTopics) -> Result<Reverse, String> {
         let (id, applied) = (flow.reversed().id(), self.control.applied_flows());
         let existing = applied.flows.iter().find(|other| other.id() == id).cloned();
-        let is_derived = existing.is_none() || self.control.is_derived(&id);
+        let is_derived = existing.is_none() || self.control.is_derived(&id) || self.has_own_way_back(flow);
         let has_own_offsets =
             || self.control.flow(&id).is_some_and(|desired| desired.changed.contains_key("offsets"));
         let reverse = match &existing {
@@ -56,6 +69,14 @@ impl FailoverContext {
         let way_back = WayBack::of(copied, &selection_of(&reverse)?, reverse.name_of_source());
         Ok(Reverse { flow: reverse, existing, is_derived, way_back })
     }
+}
+
+/// Whether a topic that both flows copy in turn ends with its own name.
+pub(super) fn restores_names(flow: &Flow, back: &Flow) -> bool {
+    const TOPIC: &str = "topic";
+    let remote =
+        |flow: &Flow, topic: &str| Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic));
+    remote(flow, TOPIC).and_then(|copy| remote(back, &copy)).is_some_and(|returned| returned == TOPIC)
 }
 
 /// The changes that take back those of a user's `changed` keys on which the way back depends.

@@ -93,8 +93,11 @@ fn closing_placement(operations: &FailoverOperations, flow: &Flow) -> Option<Pla
             .placement(other)
             .is_ok_and(|other| other.is_none_or(|other| other.decided_at_ms() < placement.since_ms()))
     });
-    let is_stopped = wanted.is_held || !wanted.left_out.is_empty();
-    (is_stopped && is_undisputed && placement.pending().is_none() && placement.keeps_closed(&flow.source))
+    // A user who forces the flow to run may have opened its source on purpose.
+    let is_left = wanted.is_held
+        || !wanted.left_out.is_empty()
+        || placement.request().is_some_and(|request| request.operation.keeps_both_flows);
+    (is_left && is_undisputed && placement.pending().is_none() && placement.keeps_closed(&flow.source))
         .then_some(placement)
 }
 

@@ -153,8 +153,10 @@ impl Steps {
         findings.note_gaps(open_losses(&leg).await?);
         match (leg.hidden_topic().await?, direction) {
             (Some(reason), _) => findings.note_gap(reason),
-            (None, Direction::Forward) => findings.unsent = Some(Vec::new()),
-            (None, Direction::Back) => self.check_nothing_is_stranded(&leg, findings).await?,
+            (None, Direction::Back) if !self.asked.keeps_both_flows => {
+                self.check_nothing_is_stranded(&leg, findings).await?;
+            }
+            (None, _) => findings.unsent = Some(Vec::new()),
         }
         // The groups have moved, and the flow that starts next needs the memory.
         self.offset_maps.clear().await;

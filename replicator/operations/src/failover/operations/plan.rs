@@ -156,6 +156,7 @@ impl FailoverOperations {
             .map_err(OperationError::Target)?;
         let steps = planned_steps(&Operation {
             has_gateways: self.takes_gateway_along(&known, &scoped),
+            keeps_both_flows: self.keeps_both_flows(&known, &scoped),
             ..scoped.clone()
         });
         let is_move_back = asked.kind == OperationKind::Failback;

@@ -173,8 +173,8 @@ impl Asked {
                 false => OperationError::OnlyCopy { topic, cluster },
             },
             Refusal::ConfiguredWayBack => self.wrong_topics(format!(
-                "no topics, because you have configured the reverse flow {reverse} yourself; moving single topics needs a reverse flow \
-                 that Strait creates"
+                "no topics, because you have configured the reverse flow {reverse} to run as well; single topics can move only in a \
+                 one-way pair"
             )),
             Refusal::SplitsGateway { topic } => OperationError::Undecided(format!(
                 "the gateway's clients use {topic}, and a gateway forwards all topics to one cluster; move the whole flow, or only topics \
@@ -496,6 +496,7 @@ impl FailoverOperations {
             reason: asked.author.reason.clone(),
             is_drill: asked.is_drill,
             has_gateways,
+            keeps_both_flows: self.keeps_both_flows(flow, &scoped),
             // The flow does not copy the topics that have moved.
             flow_ran: ran(flow) && (scoped.moving() == TopicSet::ALL || is_outbound),
             reverse_ran: reverse.existing.as_ref().is_some_and(ran),
@@ -548,6 +549,19 @@ impl FailoverOperations {
                 .extend(closed.into_iter().filter(|one| !scoped.options.force || one.are_leaving));
         }
         Ok(admission)
+    }
+
+    /// Whether the operation is a planned move between two flows of users that are both copying, and that no failover has interrupted.
+    pub(super) fn keeps_both_flows(&self, flow: &Flow, scoped: &Operation) -> bool {
+        let copies = |id: &String| {
+            let wanted = self.context.control.wanted(id);
+            self.context.applied_flow(id).is_some_and(|flow| !flow.paused)
+                && !wanted.is_derived
+                && !wanted.has_unsent
+                && wanted.left_out.is_empty()
+        };
+        matches!(scoped.kind, OperationKind::Promote | OperationKind::Failback)
+            && [flow.id(), flow.reversed().id()].iter().all(copies)
     }
 
     /// Whether the operation needs the steps for a gateway. A failover directs it even if no instance is known to be running.

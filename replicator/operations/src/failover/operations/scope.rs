@@ -11,6 +11,7 @@ use super::outcome::NotDone;
 use super::progress::remote_set;
 use super::{Asked, FailoverOperations, OperationError};
 use crate::control::ControlError;
+use crate::failover::way_back::restores_names;
 
 impl FailoverOperations {
     /// The operation that is asked for, before its time and its author are filled in.
@@ -75,15 +76,10 @@ impl FailoverOperations {
         if control.is_derived(&flow.id()) {
             return Ok(request.along_way_back());
         }
-        let is_two_way = match is_outbound {
-            true => operation.reverse_ran && !opposite.is_paused_by_user,
-            false => context.flow_of_file(&opposite.flow.id()).is_some_and(|of_file| !of_file.paused),
-        };
-        let topic = TopicSet::only(["topic".to_owned()].into());
-        let renames = remote_set(&opposite.flow, &remote_set(flow, &topic).map_err(invalid)?)
-            .map_err(invalid)?
-            != topic;
-        Ok(request.beside(if is_two_way { Opposite::TwoWay { renames } } else { Opposite::Own }))
+        Ok(request.beside(match context.has_own_way_back(flow) {
+            true => Opposite::Own(CopiedTopics::new()),
+            false => Opposite::TwoWay { renames: !restores_names(flow, &opposite.flow) },
+        }))
     }
 }
 

@@ -196,7 +196,7 @@ impl Evaluations {
         let wanted = self.context.control.wanted(&flow.id());
         let known = lock(&self.flows).get(&flow.id()).cloned();
         let Some(known) =
-            known.filter(|_| !wanted.is_derived && (wanted.is_held || wanted.split().is_some()))
+            known.filter(|_| !wanted.is_derived && (wanted.is_held || !wanted.at_target.is_empty()))
         else {
             return Vec::new();
         };

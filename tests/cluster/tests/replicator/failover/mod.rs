@@ -41,3 +41,5 @@ mod scenarios;
 // A cluster with its application.
 mod site;
 mod third_cluster;
+// Opposite flows of users, and long stays.
+mod way_back;
