@@ -167,10 +167,15 @@ impl PartitionFacts {
 
     /// Whether a new position keeps the map of earlier runs. Without it, a group that has yet to read their copies would be moved past them.
     pub fn keeps_map(&self, start: Start) -> bool {
-        (self.has_anonymous_copies || self.passes_earlier_copies())
-            && !start.refills
-            && !self.is_home_replaced
-            && self.returned.is_some_and(|returned| returned.home <= self.home_end)
+        let Some(returned) = self.returned.filter(|returned| returned.home <= self.home_end) else {
+            return false;
+        };
+        let precedes = |lost: Point| returned.home <= lost.home && returned.remote <= start.remote_offset;
+        !self.is_home_replaced
+            && match start.refills {
+                true => !self.is_recreated && self.lost.is_some_and(precedes),
+                false => self.has_anonymous_copies || self.passes_earlier_copies(),
+            }
     }
 
     /// Whether the reverse flow reports a shift of the opposite flow, which rests from now on. A complete refill repairs a shift.
@@ -276,11 +281,12 @@ mod tests {
             (replaced, [true, false, true]),
             (PartitionFacts { can_recopy: true, ..replaced }, [false, false, true]),
             (PartitionFacts { lost: lost(3), ..intact }, [true, false, true]),
+            (PartitionFacts { lost: lost(5), ..intact }, [true, true, true]),
             (PartitionFacts { lost: lost(0), ..intact }, [true, false, false]),
             (PartitionFacts { is_refilling: true, ..intact }, [true, true, false]),
             (PartitionFacts { is_recreated: true, ..intact }, [true, true, false]),
         ] {
-            let start = Start { remote_offset: 0, refills: facts.lost.is_some(), repeated: 0 };
+            let start = Start { remote_offset: 5, refills: facts.lost.is_some(), repeated: 0 };
             assert_eq!(
                 [facts.aligns(), facts.keeps_map(start), facts.takes_over_shift()],
                 expected,
