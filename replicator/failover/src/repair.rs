@@ -87,7 +87,7 @@ impl Damage {
 pub struct SourceSurvey {
     /// The flow has no position under the cluster id that it has now.
     pub is_unknown_cluster: bool,
-    /// It has a moved topic under the id that the flow knows.
+    /// It has a moved topic under the id that the flow knows, or one that the opposite flow has filled since, as after a recopy.
     pub keeps_moved_topic: bool,
     /// The same for any topic of the flow.
     pub keeps_any_topic: bool,

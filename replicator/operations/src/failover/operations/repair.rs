@@ -142,9 +142,14 @@ impl Steps {
             has_topic(&metadata, topic, position.source_topic_id)
         };
         let leftovers = self.context.leftovers(&leg.flow.reversed())?;
+        let back = self.leg(Direction::Back).await?;
+        let has_copies = back.stored().await?.iter().any(|((topic, partition), at)| {
+            let end = ends.get(&(back.remote_topic(topic), *partition));
+            at.lost_at_target().is_none() && end.is_some_and(|end| (1..=*end).contains(&at.target_offset))
+        });
         let source = SourceSurvey {
             is_unknown_cluster: leg.stored_topics().await?.is_empty(),
-            keeps_moved_topic: positions.iter().any(|(place, at)| is_intact(place, at)),
+            keeps_moved_topic: has_copies || positions.iter().any(|(place, at)| is_intact(place, at)),
             keeps_any_topic: newest_positions(&*leg.target_state().await?, &self.id)
                 .any(|(place, at)| leg.selection().is_of_applications(&place.0) && is_intact(&place, at)),
             were_moved_topics_deleted: copied.values().all(|remote| leftovers.contains(remote)),

@@ -53,6 +53,10 @@ pub(super) async fn account(
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
         let (sent, received) = (sent.get(&place), received.get(&remote));
+        let is_receiving =
+            receiving.as_ref().is_some_and(|selection| selection.selects(&remote.0).is_selected());
+        // A recopy has replaced the topic, so the position describes another log.
+        let sent = sent.filter(|at| !is_receiving || has_topic(&metadata, &place.0, at.source_topic_id));
         let (start, end) = starts.get(&place).zip(ends.get(&place)).ok_or_else(|| {
             NotDone::not_yet(format!("{source} did not list the offsets of {}-{}", place.0, place.1))
         })?;
@@ -64,9 +68,7 @@ pub(super) async fn account(
             sent: sent.map(|at| Point::new(at.source_offset, at.target_offset)),
             refills_until: sent.map_or(0, |at| at.refill().end),
             received: received.map(|at| Point::new(at.target_offset, at.source_offset)),
-            is_receiving: receiving
-                .as_ref()
-                .is_some_and(|selection| selection.selects(&remote.0).is_selected()),
+            is_receiving,
             has_anonymous_copies: opposite.as_ref().is_some_and(|flow| !flow.has_producer_id()),
             arrived_at: arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1)),
             ..Whereabouts::default()
