@@ -84,9 +84,10 @@ impl Planner {
             known.other_sources.get(&remote.0).is_some_and(|ids| !ids.iter().all(is_upstream));
         // Records that are set aside have been saved, so the way back may continue behind them.
         let is_beside_original =
-            known.aside_of_way_back.as_ref().is_some_and(|aside| aside.get(&remote).is_none())
-                && !self.is_original(listing, topic, &remote.0);
+            known.aside_of_way_back.as_ref().is_some_and(|aside| aside.get(&remote).is_none());
+        // A source that has got the topic from the target has the same history, even if it was rebuilt before that.
         (has_replaced_source || is_beside_original)
+            && !listing.origins.is_copy_of(topic, &self.context.target_cluster_id, &remote.0)
             && self.context.flow.loss_policies(topic).on_recreated == OnLoss::Stop
             && self.context.selection.is_of_applications(topic)
     }
