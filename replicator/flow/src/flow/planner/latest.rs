@@ -10,6 +10,7 @@ use strait_client::{ListOffsetsAt, Metadata};
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_core::state_record::State;
 use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_core::topic_plan::Pairing;
 use strait_wire::ids::Uuid;
 use tracing::info;
 
@@ -119,7 +120,10 @@ impl Planner {
 
     async fn store_ends(&mut self, patterns: &[String], source: &Metadata) -> Result<(), PlanError> {
         let (flow, setting, at_ms) = (self.context.flow.id(), name_of(patterns), unix_ms());
-        let filter = TopicFilter::new(patterns, &[]).ok();
+        // Clients have worked at the cluster that this empty target replaces, so the source has the only copy of what they wrote there.
+        let is_rebuilt_standby = self.context.remote_topics.is_empty()
+            && matches!(self.context.live.borrow().pairing, Pairing::TakingTurns { .. });
+        let filter = TopicFilter::new(patterns, &[]).ok().filter(|_| !is_rebuilt_standby);
         let topics = source
             .topics
             .values()
