@@ -25,6 +25,8 @@ const ACTIVE: &Document<Stored> = &Document::new(Placement::DOCUMENT);
 const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
 /// Marks a created flow as a way back.
 const DERIVED: &str = "document/derived#0";
+/// Begins the parts of a document that says nothing beyond the offset map of the way back.
+const RETURNED_RANGES: &str = "document/returned-ranges#";
 const TOPICS_EXCLUDE: &str = "topics_exclude";
 
 /// The owner and the name of a record, and its new value. `None` removes it.
@@ -103,7 +105,11 @@ pub(super) fn placements(known: &Known) -> BTreeMap<String, Placement> {
 /// Converts the settings that one cluster stores, and returns the records that this has changed.
 pub(super) fn convert(stored: &mut SettingsOfFlows, of_file: &[Flow]) -> Vec<Replacement> {
     let converted = stored.keys().flat_map(|id| conversion(id, stored, of_file).unwrap_or_default());
-    let replacements = Vec::from_iter(converted);
+    let unused = stored.iter().flat_map(|(owner, settings)| {
+        let names = settings.keys().filter(|name| name.starts_with(RETURNED_RANGES));
+        names.map(|name| (owner.clone(), name.clone(), None))
+    });
+    let replacements = Vec::from_iter(converted.chain(unused));
     for (owner, name, setting) in &replacements {
         let settings = stored.entry(owner.clone()).or_default();
         match setting {
@@ -247,6 +253,15 @@ mod tests {
         let left =
             stored.remove("a--b").into_iter().flatten().filter(|(name, _)| !name.starts_with("document/"));
         (role.unwrap_or_default(), left.map(|(_, setting)| setting.value).collect())
+    }
+
+    #[test]
+    fn the_returned_ranges_of_a_pair_are_removed() {
+        let names = ["document/returned-ranges#0", "document/returned-ranges#1", "document/set-aside#0"];
+        let settings = names.map(|name| (name.to_owned(), Setting::default()));
+        let mut stored = SettingsOfFlows::from([("pair/a/b".to_owned(), settings.into())]);
+        assert_eq!(convert(&mut stored, &[]).len(), 2);
+        assert_eq!(Vec::from_iter(stored["pair/a/b"].keys()), [names[2]]);
     }
 
     /// A failover that has opened its target, as 0.3.0 or this version stores it.
