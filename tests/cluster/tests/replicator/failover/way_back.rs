@@ -1,6 +1,7 @@
 //! Flows that a user has configured in the opposite direction, and the copies that a way back leaves in the standby's logs.
 
 use anyhow::{Result, ensure};
+use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::BaseRecord;
 use serde_json::{Value, json};
 use strait_cluster_tests::bridge::FLOW;
@@ -14,8 +15,15 @@ use super::site::Authorizer;
 const BACK: &str = "/v1/flows/west--east";
 /// Begins a second table, behind the keys of the first flow.
 const OPPOSITE: &str = "[[flows]]\nsource = \"west\"\ntarget = \"east\"\nreplication_factor = 1\n";
-/// Each transaction is one run of the offset map, and a position has fewer runs than this.
-const TRANSACTIONS: usize = 700;
+/// The keys of a way back for the default names.
+const PAUSED: &str = r"paused = true
+    topics = ['east\.orders']
+    rename = 'regex'
+    rename_pattern = 'east\.(.*)'
+    rename_replacement = '$1'
+";
+/// A position holds fewer runs of the offset map than this.
+const RUNS: usize = 700;
 
 fn steps_of(report: &Value) -> Vec<&str> {
     let steps = report["operation"]["steps"].as_array().into_iter().flatten();
@@ -24,13 +32,8 @@ fn steps_of(report: &Value) -> Vec<&str> {
 
 #[test]
 fn a_paused_opposite_flow_gives_the_way_back_its_settings() -> Result<()> {
-    let keys = r"paused = true
-        topics = ['east\.orders']
-        rename = 'regex'
-        rename_pattern = 'east\.(.*)'
-        rename_replacement = '$1'
-        rate_limit_bytes = 1234567";
-    let mut pair = Pair::start_with(Authorizer::None, &format!("{OPPOSITE}{keys}"))?;
+    let mut pair =
+        Pair::start_with(Authorizer::None, &format!("{OPPOSITE}{PAUSED}rate_limit_bytes = 1234567"))?;
     let (code, printed) = run_move(&pair, "--to west --topics payments")?;
     ensure!(code == Some(0), printed);
     // The table does not select this topic, but the pair does.
@@ -86,23 +89,29 @@ fn a_planned_move_in_a_two_way_pair_stops_neither_flow() -> Result<()> {
 
 #[test]
 fn a_long_stay_leaves_no_false_loss_and_hides_no_stray_record() -> Result<()> {
-    let mut pair = Pair::start(Authorizer::None)?;
+    let filter = "topic_settings = [{ topics = ['.*'], drop_if = [{ header = 'private' }] }]";
+    let mut pair = Pair::start_with(Authorizer::None, &format!("{OPPOSITE}{PAUSED}{filter}"))?;
     pass(&pair, "west", "")?;
     pair.west.write("east.orders", "first", 2, false)?;
     await_records(&pair.east, "orders", 12)?;
     pair.east.write("orders", "stray", 1, false)?;
     pair.west.write("east.orders", "second", 2, false)?;
-    let mut writer = Writer::transactional(&pair.west.application(), "checkout", &[])?;
-    for number in 0..TRANSACTIONS {
-        writer.begin()?;
-        for topic in ["east.orders", "east.payments"] {
-            writer.send(BaseRecord::<str, str>::to(topic).partition(0).payload(&format!("later{number}")))?;
+    // Each record that the filter drops ends a run.
+    let mut writer = Writer::open(&pair.west.application(), &[])?;
+    for number in 0..RUNS {
+        for (topic, key) in ["east.orders", "east.payments"]
+            .into_iter()
+            .flat_map(|topic| [(topic, "public"), (topic, "private")])
+        {
+            let (value, headers) =
+                (format!("{key}{number}"), OwnedHeaders::new().insert(Header { key, value: Some("") }));
+            writer.send(BaseRecord::<str, str>::to(topic).partition(0).payload(&value).headers(headers))?;
         }
-        writer.commit()?;
     }
-    await_records(&pair.east, "orders", 15 + TRANSACTIONS)?;
-    await_records(&pair.east, "payments", TRANSACTIONS)?;
-    let last = i64::try_from(TRANSACTIONS)? - 1;
+    writer.flush()?;
+    await_records(&pair.east, "orders", 15 + RUNS)?;
+    await_records(&pair.east, "payments", RUNS)?;
+    let last = i64::try_from(RUNS)? - 1;
     admin::delete_records(&pair.west.kafka, "east.payments", 0, 2 * last)?;
     admin::delete_records(&pair.east.kafka, "payments", 0, last)?;
 
@@ -111,7 +120,7 @@ fn a_long_stay_leaves_no_false_loss_and_hides_no_stray_record() -> Result<()> {
     let unsent = Vec::from_iter(unsent.map(|one| json!([one["topic"], one["first_offset"], one["records"]])));
     assert_eq!(unsent, [json!(["orders", 6, 1])], "{report:#}");
     pair.east.write("payments", "home", 2, false)?;
-    await_records(&pair.west, "east.payments", 3)?;
+    await_records(&pair.west, "east.payments", 4)?;
     let ledger = pair.strait.get(&format!("/v1/flows/{FLOW}/ledger"))?.to_string();
     ensure!(!ledger.contains("retention_gap"), ledger);
     Ok(())
