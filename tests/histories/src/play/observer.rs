@@ -42,6 +42,8 @@ pub(super) struct Observer {
     pub(super) unconfirmed: Option<(Move, SystemTime)>,
     /// The flows that have failed over, and whose source has not been brought back by another operation.
     awaiting_reverse: BTreeSet<Pair>,
+    /// The ids of the reverses whose reports have been taken in. A replay takes their unsent records out again.
+    noted_reverses: BTreeSet<String>,
     /// The flows that start at `latest`, and have not been seen copying yet.
     not_begun: BTreeSet<Pair>,
     /// Those of them that have lost their state, with the first look at which they were copying. That may still be their earlier run.
@@ -58,6 +60,7 @@ impl Observer {
             last_report: None,
             unconfirmed: None,
             awaiting_reverse: BTreeSet::new(),
+            noted_reverses: BTreeSet::new(),
             not_begun,
             restarting: BTreeMap::new(),
         }
@@ -182,7 +185,9 @@ impl Observer {
     async fn look_at_reverses(&mut self, rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
         for flow in self.awaiting_reverse.clone() {
             let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/latest"), "").await?;
-            if report.is_some_and(|report| note_reverse(&mut facts.borrow_mut(), flow, report)) {
+            if report.is_some_and(|report| {
+                note_reverse(&mut facts.borrow_mut(), &mut self.noted_reverses, flow, report)
+            }) {
                 self.awaiting_reverse.remove(&flow);
             }
         }
@@ -221,11 +226,12 @@ impl Observer {
         let is_answered = follow_active_side(&rest, facts, running.asked).await?;
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";
-        // A promote waits for the reverse that Strait begins automatically, so that report may never have been seen as the latest.
-        if running.asked.operation == Operation::Promote && self.awaiting_reverse.contains(&flow) {
+        // The report of a reverse that Strait has begun automatically may never have been seen as the latest one.
+        let has_failed_over = facts.borrow().has(Circumstance::Failover);
+        for flow in [flow, flow.reversed()].into_iter().filter(|_| has_failed_over) {
             let reports: Option<Vec<Report>> = rest.get(&format!("flows/{flow}/reports"), "/reports").await?;
-            if let Some(before) = reports.into_iter().flatten().nth(1) {
-                note_reverse(&mut facts.borrow_mut(), flow, before);
+            for report in reports.into_iter().flatten() {
+                note_reverse(&mut facts.borrow_mut(), &mut self.noted_reverses, flow, report);
             }
         }
         let facts = &mut *facts.borrow_mut();
@@ -284,12 +290,17 @@ impl Observer {
 
 /// Takes in what a report names, if it is that of a finished reverse of the flow. Returns whether it is the last one, which it is not if an
 /// open transaction has kept it from counting a topic.
-fn note_reverse(facts: &mut Facts, flow: Pair, Report { operation, findings, .. }: Report) -> bool {
+fn note_reverse(
+    facts: &mut Facts,
+    noted: &mut BTreeSet<String>,
+    flow: Pair,
+    Report { operation, findings, .. }: Report,
+) -> bool {
     let is_reverse = operation.kind == Operation::Reverse
         && operation.flow == flow.to_string()
         && operation.state == "done";
     let is_last = is_reverse && !is_blocked(&findings.gaps);
-    if is_reverse {
+    if is_reverse && noted.insert(operation.id) {
         facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
     }
