@@ -288,18 +288,17 @@ impl Observer {
     }
 }
 
-/// Takes in what a report names, if it is that of a finished reverse of the flow. Returns whether it is the last one, which it is not if an
-/// open transaction has kept it from counting a topic.
+/// Takes in what a report names, if it is that of a reverse of the flow that has ended. Returns whether it is the last one, which it is not
+/// if it was aborted, or if an open transaction has kept it from counting a topic.
 fn note_reverse(
     facts: &mut Facts,
     noted: &mut BTreeSet<String>,
     flow: Pair,
     Report { operation, findings, .. }: Report,
 ) -> bool {
-    let is_reverse = operation.kind == Operation::Reverse
-        && operation.flow == flow.to_string()
-        && operation.state == "done";
-    let is_last = is_reverse && !is_blocked(&findings.gaps);
+    let is_reverse =
+        operation.kind == Operation::Reverse && operation.flow == flow.to_string() && operation.has_ended();
+    let is_last = is_reverse && operation.state == "done" && !is_blocked(&findings.gaps);
     if is_reverse && noted.insert(operation.id) {
         facts.named.extend(findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         facts.notes.extend(findings.gaps.into_iter().chain(findings.not_covered));
