@@ -64,6 +64,10 @@ mod known_state;
 mod late_batches;
 // The daemon that carries an operation out.
 mod lease;
+// Losses that an operation finds.
+mod ledger;
+// Whether the logs agree with the positions.
+mod log_checks;
 // Whether closing a side has kept Strait itself out.
 mod lock_out;
 // Partitions that have lost records, or may have.

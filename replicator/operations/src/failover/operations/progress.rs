@@ -9,21 +9,17 @@ use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::copy::OtherWriters;
-use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName, StoredLoss};
+use strait_replicator_core::copy::{Alignment, Identity, Position, StateName, StoredLoss};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_origin::TopicOrigins;
-use strait_replicator_core::topic_partition::TopicPartition;
-use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::cluster_id::stored_id;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
-use strait_replicator_flow::flow::is_source_emptied;
 use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
 use strait_replicator_flow::partition_reader::{PartitionReader, ReadAhead};
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 use strait_replicator_flow::state_topic::StateTopic;
-use strait_replicator_flow::status::LedgerEntry;
 use strait_wire::batch::Record;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -188,72 +184,6 @@ impl Leg {
             state.remove(removed).await.map_err(failed)?;
         }
         if written.is_empty() { Ok(()) } else { state.write(written).await.map_err(failed) }
-    }
-
-    /// Enters ranges into the ledger, each with its first and last offset. `mark` makes the final record of each.
-    pub(super) async fn record_losses(
-        &self,
-        reason: StateName,
-        ranges: Vec<(Place, i64, i64)>,
-        mark: fn((Key, Value)) -> (Key, Value),
-    ) -> Result<(), NotDone> {
-        let (flow, source_cluster_id) = (self.flow.id(), self.source_id().await?);
-        let losses = ranges.into_iter().map(|((topic, partition), first, last)| {
-            Loss::new(reason, (first, last)).record(
-                &flow,
-                &source_cluster_id,
-                &TopicPartition { topic, partition },
-                unix_ms(),
-            )
-        });
-        self.write_state(losses.map(mark).collect(), &[]).await
-    }
-
-    /// The same for losses that nobody has chosen. The status shows and counts them at once, as it does those of a running flow.
-    /// Returns their partitions for a person, if there are any.
-    pub(super) async fn report_losses(
-        &self,
-        context: &FailoverContext,
-        reason: StateName,
-        ranges: Vec<(Place, i64, i64)>,
-    ) -> Result<Option<String>, NotDone> {
-        let sizes =
-            Offsets::from_iter(ranges.iter().map(|(place, first, last)| (place.clone(), last - first + 1)));
-        let (id, at_ms) = (self.flow.id(), unix_ms());
-        let status = context.status.summary(&id);
-        let listed = status.iter().flat_map(|status| status.ledger());
-        let listed = BTreeSet::from_iter(
-            listed.map(|one| ((one.topic.clone(), one.partition), one.first_offset, one.last_offset)),
-        );
-        // Only unsent records can expire while a flow rests, and the failover has accepted their loss.
-        let mark: fn(_) -> _ =
-            if reason == StateName::RetentionGap { Loss::accepted } else { std::convert::identity };
-        // A count that is repeated finds the same losses, which somebody may have accepted meanwhile.
-        let since_ms =
-            context.control.newest_placement(&self.flow).map_or(0, |placement| placement.since_ms());
-        let known = context
-            .control
-            .stored_losses(&id)
-            .into_iter()
-            .filter(|one| one.reason == reason.as_str() && one.at_ms >= since_ms);
-        let known = BTreeSet::from_iter(
-            known.map(|one| ((one.name.topic, one.name.partition), one.range.0, one.range.1)),
-        );
-        self.record_losses(
-            reason,
-            ranges.iter().filter(|range| !known.contains(range)).cloned().collect(),
-            mark,
-        )
-        .await?;
-        for ((topic, partition), first_offset, last_offset) in
-            ranges.into_iter().filter(|range| !listed.contains(range))
-        {
-            let reason = reason.to_string();
-            context
-                .status
-                .record_loss(&id, LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms });
-        }
-        Ok((!sizes.is_empty()).then(|| named(&sizes)))
     }
 
     pub(super) fn selection(&self) -> &FlowSelection {
@@ -493,96 +423,6 @@ impl Leg {
             (left > 0).then(|| (place.clone(), left))
         });
         Ok(behind.collect())
-    }
-
-    /// With `offsets = "same"`, a position can be at the source's end while the remote partition is still being filled up to it.
-    pub(super) async fn check_padded(&self, ends: &Offsets) -> Result<(), NotDone> {
-        if !self.flow.may_keep_offsets() {
-            return Ok(());
-        }
-        let unfilled = self.stored().await?.into_iter().filter_map(|(place, position)| {
-            let is_aligned = position.alignment.as_ref().is_some_and(|alignment| !alignment.is_padding);
-            let offsets = position.source_offset - position.target_offset;
-            (!is_aligned && ends.contains_key(&place) && self.flow.keeps_offsets(&place.0))
-                .then_some((place, offsets))
-        });
-        let unfilled: Offsets = unfilled.collect();
-        match unfilled.is_empty() {
-            true => Ok(()),
-            false => Err(NotDone::not_yet(format!(
-                "offsets that must still be padded with filler records at {}: {}",
-                self.flow.target,
-                named(&unfilled)
-            ))),
-        }
-    }
-
-    pub(super) async fn is_source_emptied(&self) -> Result<bool, NotDone> {
-        is_source_emptied(&self.flow.id(), &self.selection, &self.source, &self.target)
-            .await
-            .map_err(NotDone::not_yet)
-    }
-
-    /// A position in a log that the source has lost says nothing about the records that the source has now.
-    pub(super) async fn check_source_kept_log(&self, ends: &Offsets) -> Result<(), NotDone> {
-        let metadata = self.source.metadata().await;
-        let stored = self.stored_as(|at| (at.source_topic_id, at.source_offset, at.lost_at_source())).await?;
-        let outdated = stored.into_iter().filter_map(|(place, (topic_id, offset, lost_from))| {
-            let (end, is_recreated) =
-                (*ends.get(&place)?, is_other_topic(metadata.topics.get(&place.0)?.id, topic_id));
-            // A log that was cut back to nothing has lost records too, whereas a recreated topic that is still empty has none to copy.
-            let is_outdated =
-                if is_recreated { end > 0 } else { offset > end || end > 0 && lost_from.is_some() };
-            is_outdated.then_some((place, end))
-        });
-        let outdated: Offsets = outdated.collect();
-        if outdated.is_empty() {
-            return Ok(());
-        }
-        Err(NotDone::not_yet(format!(
-            "partitions at {} were truncated or created again, and their offsets may not have been copied: {}; see `strait status {} partitions`",
-            self.flow.source,
-            named(&outdated),
-            self.flow.id()
-        )))
-    }
-
-    /// A flow notices that its target has lost records only when it next writes there, so an idle partition looks level.
-    pub(super) async fn check_target_kept_copy(&self, context: &FailoverContext) -> Result<(), NotDone> {
-        let id = self.flow.id();
-        let at_source = self.source.metadata().await;
-        // Another daemon may copy some partitions, and only their stored positions are known here.
-        let stored = self.stored_as(|at| (at.source_topic_id, at.target_offset, at.lost_at_target())).await?;
-        let (mut written, mut kept_ends) = (Offsets::new(), Offsets::new());
-        for ((topic, partition), (topic_id, offset, kept_end)) in stored {
-            if has_topic(&at_source, &topic, topic_id) {
-                let place = (self.remote_topic(&topic), partition);
-                kept_ends.extend(kept_end.map(|end| (place.clone(), end)));
-                written.insert(place, offset);
-            }
-        }
-        let moving = BTreeSet::from_iter(at_source.topics.keys().filter(|topic| self.selection.moves(topic)));
-        let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
-        let shown = shown.filter(|one| one.state != StateName::Paused && moving.contains(&one.topic));
-        written.extend(shown.filter_map(|one| Some(((one.remote_topic, one.partition), one.target_offset?))));
-        let topics = Vec::from_iter(BTreeSet::from_iter(written.keys().map(|(topic, _)| topic.clone())));
-        self.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
-        let ends = ends_at(&self.target, &self.flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
-        let lost = written.into_iter().filter_map(|(place, copied_until)| {
-            // Other writers may have filled the partition up since the flow stopped at the loss.
-            let end = ends.get(&place).copied().unwrap_or(0);
-            let offsets = copied_until - kept_ends.get(&place).map_or(end, |kept_end| end.min(*kept_end));
-            (offsets > 0).then_some((place, offsets))
-        });
-        let lost: Offsets = lost.collect();
-        if lost.is_empty() {
-            return Ok(());
-        }
-        Err(NotDone::not_yet(format!(
-            "{} has lost records that were copied to it: {}; run `strait flow restart {id}`, and then look at the flow's state",
-            self.flow.target,
-            named(&lost)
-        )))
     }
 
     /// Offsets of all partitions that are not copied yet.
