@@ -113,7 +113,12 @@ pub(super) fn desired(
             (placement.flow_from(placement.away()), flows.get(&placement.flow_from(placement.home())));
         // Unless its file pauses it, a flow of the file makes the pair a two-way pair.
         let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
-        let is_own = placement.has_own_way_back() && of_file.is_none_or(|flow| flow.paused);
+        let is_own = placement.has_own_way_back()
+            && of_file.is_none_or(|flow| flow.paused)
+            && (!is_unchecked(placement)
+                || configured
+                    .zip(flows.get(&id))
+                    .is_none_or(|(flow, back)| way_back::restores_names(&flow.flow, &back.flow)));
         let Some((names, configured)) =
             placement.way_back_names().zip(configured).filter(|_| is_own || !flows.contains_key(&id))
         else {
@@ -167,9 +172,20 @@ fn wanted(
     let remote_name = |topic: &String| {
         names.as_ref().map_or_else(|| topic.clone(), |(policy, alias)| policy.remote_topic(alias, topic))
     };
-    let wanted =
-        placement.wanted(source, leaving.is_none_or(|leaving| leaving.derived.is_none()), remote_name);
-    Wanted { is_held: wanted.is_held && leaving.is_some(), ..wanted }
+    let is_configured = leaving.is_none_or(|leaving| leaving.derived.is_none());
+    // Moves have involved such a flow, so the placement holds it as it does a derived one.
+    let wanted = placement.wanted(source, is_configured && !is_unchecked(placement), remote_name);
+    Wanted {
+        is_held: wanted.is_held && leaving.is_some(),
+        is_derived: wanted.is_derived && !is_configured,
+        ..wanted
+    }
+}
+
+/// Whether the placement takes a user's flow for the way back, but no move has started it as that. What 0.4.0 stored while clients were
+/// away does not tell such a flow from that of a two-way pair.
+fn is_unchecked(placement: &Placement) -> bool {
+    placement.has_own_way_back() && placement.way_back_names().is_some_and(BTreeMap::is_empty)
 }
 
 /// Makes a flow copy only what the placement of its pair wants.
@@ -368,6 +384,28 @@ mod tests {
         let place = TopicPartition { topic: "a/b".to_owned(), partition: 3 };
         let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17, is_latest: false } };
         assert_eq!(flows["a--b"].requests.get(&place), Some(&expected));
+    }
+
+    #[test]
+    fn a_two_way_flow_that_was_taken_for_the_way_back_keeps_its_names_and_its_hold() {
+        let failover = Operation::new("a--b", OperationKind::Failover, Options::default(), 1);
+        let placement = Placement::new("a", "b").changed(|placement| {
+            let request = placement::Request::new(&failover, "a", TopicSet::ALL);
+            placement.begin(request.beside(placement::Opposite::Own(BTreeMap::new())));
+            for phase in [Phase::Leaving, Phase::Opening, Phase::MovingGroups, Phase::Serving] {
+                placement.enter(phase, 1);
+            }
+        });
+        let (back, mut with_table) = (Flow::new("b", "a"), configuration());
+        with_table.flows.push(back.clone());
+        let created = settings(&[(EXISTENCE, r#"{"created":{"source":"b","target":"a"}}"#)]);
+        let by_command = [("a".to_owned(), SettingsOfFlows::from([(back.id(), created)]))].into();
+        let placements = Placements::from([(back.pair_id(), Some(placement))]);
+        for (configuration, changes) in [(with_table, BTreeMap::new()), (configuration(), by_command)] {
+            let found = &desired(&configuration, &changes, &placements)["b--a"];
+            assert_eq!((found.flow.rename, &found.flow.topics), (back.rename, &back.topics));
+            assert!(found.wanted.is_held && !found.wanted.is_derived);
+        }
     }
 
     #[test]

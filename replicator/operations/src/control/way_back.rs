@@ -59,6 +59,14 @@ pub(super) fn of_pair(
     })
 }
 
+/// Whether a topic that both flows copy in turn ends with its own name.
+pub(crate) fn restores_names(flow: &Flow, back: &Flow) -> bool {
+    const TOPIC: &str = "topic";
+    let remote =
+        |flow: &Flow, topic: &str| Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic));
+    remote(flow, TOPIC).and_then(|copy| remote(back, &copy)).is_some_and(|returned| returned == TOPIC)
+}
+
 fn policy_of(flow: &Flow) -> Result<ReplicationPolicy, String> {
     flow.policy().map_err(|problem| format!("{} of {}: expected {}", problem.key, flow.id(), problem.allowed))
 }

@@ -7,7 +7,7 @@ use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::FailoverContext;
-use crate::control::way_back::{derive, with_inverse_names, with_translated_offsets};
+use crate::control::way_back::{derive, restores_names, with_inverse_names, with_translated_offsets};
 
 /// The keys that decide which topics return, under which names and with which schemas, and who may move them. They always follow the flow.
 const UPDATED_KEYS: [&str; 14] = [
@@ -69,14 +69,6 @@ impl FailoverContext {
         let way_back = WayBack::of(copied, &selection_of(&reverse)?, reverse.name_of_source());
         Ok(Reverse { flow: reverse, existing, is_derived, way_back })
     }
-}
-
-/// Whether a topic that both flows copy in turn ends with its own name.
-pub(super) fn restores_names(flow: &Flow, back: &Flow) -> bool {
-    const TOPIC: &str = "topic";
-    let remote =
-        |flow: &Flow, topic: &str| Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic));
-    remote(flow, TOPIC).and_then(|copy| remote(back, &copy)).is_some_and(|returned| returned == TOPIC)
 }
 
 /// The changes that take back those of a user's `changed` keys on which the way back depends.

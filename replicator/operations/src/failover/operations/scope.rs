@@ -11,7 +11,7 @@ use super::outcome::NotDone;
 use super::progress::remote_set;
 use super::{Asked, FailoverOperations, OperationError};
 use crate::control::ControlError;
-use crate::failover::way_back::restores_names;
+use crate::control::way_back::restores_names;
 
 impl FailoverOperations {
     /// The operation that is asked for, before its time and its author are filled in.
