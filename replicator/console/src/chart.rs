@@ -1,6 +1,6 @@
 //! The data of charts, which charts.js draws. Without a script, the newest and the highest value are shown as text.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{UNKNOWN, bytes_per_second, clock, duration, grouped, per_second};
 use crate::list::Query;
@@ -40,12 +40,7 @@ pub(crate) const BYTES: Chart = Chart {
 };
 
 /// Charts of the same points, and links that choose their range.
-pub(crate) fn charts(
-    charts: &[Chart],
-    points: &[Point],
-    now_ms: i64,
-    (path, query): (&str, &Query),
-) -> Markup {
+pub(crate) fn charts(charts: &[Chart], points: &[Point], now_ms: i64, (path, query): (&str, &Query)) -> Html {
     let [.., longest] = RANGES;
     let (minutes, _) =
         RANGES.into_iter().find(|(minutes, _)| Some(*minutes) == query.minutes).unwrap_or(longest);
@@ -72,7 +67,7 @@ fn json_list(values: impl Iterator<Item = String>) -> String {
 }
 
 impl Chart {
-    fn figure(&self, points: &[&Point], now_ms: i64) -> Markup {
+    fn figure(&self, points: &[&Point], now_ms: i64) -> Html {
         let value = |point: &Point| (self.value)(point).filter(|value| value.is_finite()).map(f64::from);
         let values = points.iter().map(|point| match value(point) {
             Some(value) => ((value * 10.0).round() / 10.0).to_string(),

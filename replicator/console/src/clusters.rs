@@ -1,6 +1,6 @@
 //! All clusters of the configuration: whether they answer, their brokers, and the flows that use them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{UNKNOWN, name, plural, prose, time};
 use crate::link::{Section, flow as link};
@@ -17,7 +17,7 @@ const COLUMNS: [Column; 5] = [
     Column::text("Flows from"),
 ];
 
-pub(crate) fn content(overview: &Overview<'_>) -> Markup {
+pub(crate) fn content(overview: &Overview<'_>) -> Html {
     let mut clusters: Vec<&Cluster<'_>> = overview.clusters.iter().collect();
     clusters.sort_by_key(|cluster| (cluster.is_reached != Some(false), cluster.alias));
     html! {
@@ -30,7 +30,7 @@ pub(crate) fn content(overview: &Overview<'_>) -> Markup {
     }
 }
 
-fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Markup; 5] {
+fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Html; 5] {
     let state =
         cluster.is_reached.map_or("not_asked_yet", |is_reached| if is_reached { "up" } else { "down" });
     let flows = || overview.flows.iter();
@@ -57,8 +57,8 @@ fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Markup; 5] {
 }
 
 /// Each flow by its id, and the cluster at its other end.
-fn links<'a>(flows: impl Iterator<Item = (&'a str, &'a str)>) -> Markup {
-    let links: Vec<Markup> =
+fn links<'a>(flows: impl Iterator<Item = (&'a str, &'a str)>) -> Html {
+    let links: Vec<Html> =
         flows.map(|(id, other)| html! { a href=(link(id, Section::Summary)) { (name(other)) } }).collect();
     html! { @if !links.is_empty() { ul class="links" { @for link in links { li { (link) } } } } }
 }

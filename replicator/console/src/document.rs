@@ -1,6 +1,6 @@
 //! What is around each page: its head, the navigation, who is signed in, and where the script finds the content.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::format::name;
 use crate::link::{Page, to};
@@ -48,7 +48,7 @@ pub fn document(page: Option<&Page>, content: Option<(&Session, &str)>, source: 
                 div id="done" role="status" {}
                 main id="content" tabindex="-1" data-source=(source) {
                     @match content {
-                        Some((_, content)) => (PreEscaped(content)),
+                        Some((_, content)) => (Html::from_already_escaped(content.to_owned())),
                         None => noscript {
                             p { "This server asks for a token, which this page can only send with JavaScript. The command " code { "strait status" } " shows the same." }
                         },
@@ -83,7 +83,7 @@ pub fn fragment(signed_in: &Session, content: &str) -> String {
     session(Some(signed_in)).into_string() + content
 }
 
-fn session(session: Option<&Session>) -> Markup {
+fn session(session: Option<&Session>) -> Html {
     html! {
         p id="session" {
             @if let Some(session) = session {
@@ -94,7 +94,7 @@ fn session(session: Option<&Session>) -> Markup {
     }
 }
 
-pub(crate) fn not_found(what: &str) -> Markup {
+pub(crate) fn not_found(what: &str) -> Html {
     html! {
         h1 { "Not found" }
         p { "There is no " (name(what)) " here. " a href="/" { "All flows" } }

@@ -1,6 +1,6 @@
 //! State changes, operations and calls of the REST API as sentences.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{name, prose, time};
 use crate::link::{Section, decoded, flow as flow_link, topic as topic_link};
@@ -8,7 +8,7 @@ use crate::state::badge;
 use crate::view::{Event, EventKind};
 
 /// The newest `most` of the events, the newest first. `with_flow` where they are of several flows.
-pub(crate) fn list(events: &[Event], most: usize, now_ms: i64, with_flow: bool) -> Markup {
+pub(crate) fn list(events: &[Event], most: usize, now_ms: i64, with_flow: bool) -> Html {
     html! {
         @if events.is_empty() {
             p class="empty" { "Nothing changed in the last hour." }
@@ -30,7 +30,7 @@ pub(crate) fn list(events: &[Event], most: usize, now_ms: i64, with_flow: bool) 
     }
 }
 
-fn text(event: &Event) -> Markup {
+fn text(event: &Event) -> Html {
     match &event.kind {
         EventKind::State { topic, from, to, reason } => html! {
             @match topic {

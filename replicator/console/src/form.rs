@@ -1,6 +1,6 @@
 //! The form that creates or edits a flow. It has a field for each key that the daemon lists; form.js sends those that were changed.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{name, prose};
 use crate::link::{Section, encoded, flow as link};
@@ -15,7 +15,7 @@ const NAMINGS: [(&str, &str); 4] = [
     ("regex", "Use a regular expression (advanced)"),
 ];
 
-pub(crate) fn content(form: &FlowForm, session: &Session) -> Markup {
+pub(crate) fn content(form: &FlowForm, session: &Session) -> Html {
     let (title, method, route) = match &form.flow {
         None => ("New flow".to_owned(), "POST", "/v1/flows"),
         Some(flow) => (format!("Edit {flow}"), "PATCH", "/v1/flows/{flow}"),
@@ -43,7 +43,7 @@ pub(crate) fn content(form: &FlowForm, session: &Session) -> Markup {
     }
 }
 
-fn essentials(form: &FlowForm) -> Markup {
+fn essentials(form: &FlowForm) -> Html {
     let aliases = match form.keys.iter().find(|key| key.name == "source").map(|key| &key.input) {
         Some(Input::Choice(aliases)) => aliases.as_slice(),
         _ => &[],
@@ -80,7 +80,7 @@ fn essentials(form: &FlowForm) -> Markup {
     }
 }
 
-fn sections(form: &FlowForm) -> Markup {
+fn sections(form: &FlowForm) -> Html {
     let mut sections: Vec<(&str, Vec<&FormKey>)> = Vec::new();
     for key in form.keys.iter().filter(|key| form.flow.is_some() || !ESSENTIAL.contains(&key.name)) {
         match sections.iter_mut().find(|(section, _)| *section == key.section) {
@@ -99,7 +99,7 @@ fn sections(form: &FlowForm) -> Markup {
     }
 }
 
-fn field(key: &FormKey, is_edited: bool) -> Markup {
+fn field(key: &FormKey, is_edited: bool) -> Html {
     let (id, hint) = (format!("key-{}", key.name), format!("key-{}-hint", key.name));
     let rows = key.value.lines().count().clamp(2, 8);
     let (kind, format) = match key.input {
@@ -147,7 +147,7 @@ fn field(key: &FormKey, is_edited: bool) -> Markup {
     }
 }
 
-fn preview(is_new: bool, back: &str) -> Markup {
+fn preview(is_new: bool, back: &str) -> Html {
     html! {
         section class="preview" aria-labelledby="preview" {
             h2 id="preview" { "Preview" }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// What is shown where nothing is known.
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -80,7 +80,7 @@ pub(crate) fn lag(seconds: Option<f64>) -> String {
 
 /// Text that others chose, such as a name. Words stay whole unless they are too long for a phone; those may break after
 /// punctuation. Characters that would reorder the text around them are shown as escapes.
-pub(crate) fn name(text: &str) -> Markup {
+pub(crate) fn name(text: &str) -> Html {
     const LONGEST_WORD: usize = 24;
     let (mut pieces, mut piece) = (Vec::new(), String::new());
     for word in text.split_inclusive(char::is_whitespace) {
@@ -101,7 +101,7 @@ pub(crate) fn name(text: &str) -> Markup {
 }
 
 /// A message of the daemon, with what it has between backticks shown as code.
-pub(crate) fn prose(text: &str) -> Markup {
+pub(crate) fn prose(text: &str) -> Html {
     let is_paired = text.matches('`').count().is_multiple_of(2);
     html! {
         @if is_paired {
@@ -129,7 +129,7 @@ pub(crate) fn clock(at_ms: i64, now_ms: i64) -> String {
 }
 
 /// A time with how long ago it was.
-pub(crate) fn time(at_ms: i64, now_ms: i64) -> Markup {
+pub(crate) fn time(at_ms: i64, now_ms: i64) -> Html {
     let ago = duration((now_ms - at_ms) as f64 / 1000.0);
     html! { time datetime=(timestamp(at_ms)) title={ (ago) " ago" } { (clock(at_ms, now_ms)) } }
 }

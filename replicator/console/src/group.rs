@@ -1,6 +1,6 @@
 //! One consumer group of a flow: its offsets at both sides.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, toolbar};
 use crate::flow::breadcrumbs;
@@ -31,7 +31,7 @@ impl Row for GroupOffset {
     }
 }
 
-pub(crate) fn content(details: &FlowDetails<'_>, group: &Group, query: &Query, session: &Session) -> Markup {
+pub(crate) fn content(details: &FlowDetails<'_>, group: &Group, query: &Query, session: &Session) -> Html {
     let flow = &details.flow;
     let (path, listed) = (link(flow.id, &group.id), Listed::new(&group.offsets, query));
     let rows = listed.rows.iter().map(|one| {

@@ -44,7 +44,7 @@ mod files;
 #[cfg(test)]
 mod tests;
 
-use maud::Markup;
+use maud::Html;
 
 pub use document::{document, fragment};
 pub use files::{FILES, File};
@@ -78,7 +78,7 @@ pub fn flow(details: &FlowDetails<'_>, section: Section, query: &Query, session:
 
 /// The content of a topic's page. None where the flow has no such topic.
 pub fn topic(details: &FlowDetails<'_>, topic: &str, query: &Query, session: &Session) -> Option<String> {
-    topic::content(details, topic, query, session).map(Markup::into_string)
+    topic::content(details, topic, query, session).map(Html::into_string)
 }
 
 /// The content of a consumer group's page.

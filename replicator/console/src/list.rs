@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::count;
 use crate::link::encoded;
@@ -119,7 +119,7 @@ impl<'r, T: Row> Listed<'r, T> {
     }
 
     /// A field for names, and a link for each state.
-    pub(crate) fn filter(&self, path: &str, query: &Query, noun: &str) -> Markup {
+    pub(crate) fn filter(&self, path: &str, query: &Query, noun: &str) -> Html {
         let mut states: Vec<(&str, usize)> =
             self.states.iter().map(|(state, rows)| (*state, *rows)).collect();
         states.sort_by_key(|(state, _)| tone(state));
@@ -150,7 +150,7 @@ impl<'r, T: Row> Listed<'r, T> {
     }
 
     /// Where this page is among the others.
-    pub(crate) fn pager(&self, path: &str, query: &Query) -> Markup {
+    pub(crate) fn pager(&self, path: &str, query: &Query) -> Html {
         let to = |page: usize| Query { page, ..query.clone() }.address(path);
         let first = (self.page - 1) * PAGE_ROWS + 1;
         html! {

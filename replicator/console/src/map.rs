@@ -2,7 +2,7 @@
 
 use std::f64::consts::PI;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strait_health::TopicCopy;
 
 use crate::link::{Section, flow as link};
@@ -25,17 +25,17 @@ const ALIAS_LETTERS: usize = 11;
 
 type Point = (f64, f64);
 
-pub(crate) fn map(clusters: &[Cluster<'_>], pairs: &[Pair<'_>]) -> Markup {
+pub(crate) fn map(clusters: &[Cluster<'_>], pairs: &[Pair<'_>]) -> Option<Html> {
     let is_used = |alias: &str| pairs.iter().any(|pair| pair.clusters.contains(&alias));
     let clusters: Vec<&Cluster<'_>> = clusters.iter().filter(|cluster| is_used(cluster.alias)).collect();
     if !CLUSTERS.contains(&clusters.len()) || pairs.len() > MOST_PAIRS {
-        return html! {};
+        return None;
     }
     let place = |alias: &str| {
         let index = clusters.iter().position(|cluster| cluster.alias == alias)?;
         Some(place_of(index, clusters.len()))
     };
-    html! {
+    Some(html! {
         svg class="map" viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } aria-hidden="true" focusable="false" {
             @for pair in pairs {
                 @for copy in pair.sets.iter().filter_map(|set| set.copies.first()) {
@@ -46,7 +46,7 @@ pub(crate) fn map(clusters: &[Cluster<'_>], pairs: &[Pair<'_>]) -> Markup {
                 @if let Some(at) = place(cluster.alias) { (node(cluster, at)) }
             }
         }
-    }
+    })
 }
 
 /// They stand in a circle, the first on top.
@@ -56,7 +56,7 @@ fn place_of(index: usize, count: usize) -> Point {
     (WIDTH / 2.0 + radius.0 * angle.cos(), HEIGHT / 2.0 + radius.1 * angle.sin())
 }
 
-fn node(cluster: &Cluster<'_>, (x, y): Point) -> Markup {
+fn node(cluster: &Cluster<'_>, (x, y): Point) -> Html {
     let (class, state) = match cluster.is_reached {
         Some(true) => ("node", "up"),
         Some(false) => ("node bad", "down"),
@@ -75,7 +75,7 @@ fn node(cluster: &Cluster<'_>, (x, y): Point) -> Markup {
     }
 }
 
-fn edge(pair: &Pair<'_>, copy: &TopicCopy, from: Point, to: Point) -> Markup {
+fn edge(pair: &Pair<'_>, copy: &TopicCopy, from: Point, to: Point) -> Html {
     let (flow, state) = (copy.flow.as_deref().unwrap_or(pair.id), <&str>::from(copy.state));
     let (across, down) = (to.0 - from.0, to.1 - from.1);
     let length = across.hypot(down).max(1.0);

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strait_health::Verdict;
 
 use crate::events;
@@ -36,7 +36,7 @@ impl Row for Pair<'_> {
     }
 }
 
-pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session) -> Markup {
+pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session) -> Html {
     let mut pairs = Pair::all(&overview.standing);
     pairs.sort_by_key(|pair| (Reverse(pair.verdict()), pair.id));
     let (path, listed) = (to(&Page::Overview), Listed::new(&pairs, query));
@@ -62,7 +62,7 @@ pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session)
             (listed.pager(&path, query))
         }
         div class="overview" {
-            @if !picture.0.is_empty() { div class="picture card" { (picture) } }
+            @if let Some(picture) = &picture { div class="picture card" { (picture) } }
             section aria-labelledby="events" {
                 h2 id="events" { "Events" }
                 (events::list(&overview.events, EVENTS, overview.now_ms, true))
@@ -72,7 +72,7 @@ pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session)
 }
 
 /// Leads from the other pages to this one while a pair has a problem.
-pub(crate) fn reminder(overview: &Overview<'_>) -> Markup {
+pub(crate) fn reminder(overview: &Overview<'_>) -> Html {
     html! {
         @if !overview.standing.health.problems().is_empty() {
             p class="banner" { a href=(to(&Page::Overview)) { (summary(&Pair::all(&overview.standing))) } }

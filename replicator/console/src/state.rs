@@ -1,6 +1,6 @@
 //! States of flows, partitions, topics and groups: how urgent each is, and what it means to an operator.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::prose;
 
@@ -154,12 +154,12 @@ pub(crate) fn words(state: &str) -> String {
 }
 
 /// The name of a state with its shape and colour.
-pub(crate) fn badge(state: &str) -> Markup {
+pub(crate) fn badge(state: &str) -> Html {
     labelled_badge(state, &words(state))
 }
 
 /// Other words with the shape and colour of a state.
-pub(crate) fn labelled_badge(state: &str, label: &str) -> Markup {
+pub(crate) fn labelled_badge(state: &str, label: &str) -> Html {
     let tone = tone(state);
     html! {
         span class={ "state " (tone.class()) } {
@@ -170,12 +170,12 @@ pub(crate) fn labelled_badge(state: &str, label: &str) -> Markup {
 }
 
 /// The same with the reason for it, unless that says no more.
-pub(crate) fn badge_with_reason(state: &str, reason: &str) -> Markup {
+pub(crate) fn badge_with_reason(state: &str, reason: &str) -> Html {
     html! { (badge(state)) @if !reason.is_empty() && reason != words(state) { p class="note" { (prose(reason)) } } }
 }
 
 /// What a state means and what to do about it.
-pub(crate) fn explanation(state: &str) -> Markup {
+pub(crate) fn explanation(state: &str) -> Html {
     let Known { meaning, advice, .. } = known(state);
     html! { @if !meaning.is_empty() { p class="explanation" { (meaning) @if !advice.is_empty() { " " (advice) } } } }
 }

@@ -1,6 +1,6 @@
 //! Tables. On a narrow screen the style sheet turns each row into a card, which repeats the titles of the columns.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::list::Query;
 
@@ -32,7 +32,7 @@ impl Column {
         Self { sort_key: Some(key), ..self }
     }
 
-    fn head(&self, list: Option<(&str, &Query)>) -> Markup {
+    fn head(&self, list: Option<(&str, &Query)>) -> Html {
         let Some((key, (path, query))) = self.sort_key.zip(list) else {
             return html! { th scope="col" class=(self.class) { (self.title) } };
         };
@@ -53,9 +53,9 @@ impl Column {
 pub(crate) fn table<const N: usize>(
     caption: &str,
     columns: [Column; N],
-    rows: impl IntoIterator<Item = [Markup; N]>,
+    rows: impl IntoIterator<Item = [Html; N]>,
     list: Option<(&str, &Query)>,
-) -> Markup {
+) -> Html {
     html! {
         table class=(if list.is_some() { "rows sortable" } else { "rows" }) {
             caption class="hidden" { (caption) }
@@ -78,6 +78,6 @@ pub(crate) fn table<const N: usize>(
 }
 
 /// A cell that has only this text.
-pub(crate) fn cell(text: impl AsRef<str>) -> Markup {
+pub(crate) fn cell(text: impl AsRef<str>) -> Html {
     html! { (text.as_ref()) }
 }

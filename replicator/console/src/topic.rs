@@ -1,6 +1,6 @@
 //! One topic of a flow: its partitions, and what can be done with it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, toolbar};
 use crate::chart::{LAG_RECORDS, RATE, charts};
@@ -17,7 +17,7 @@ pub(crate) fn content(
     wanted: &str,
     query: &Query,
     session: &Session,
-) -> Option<Markup> {
+) -> Option<Html> {
     let flow = &details.flow;
     let topics = topics::of(details);
     let topic = topics.iter().find(|topic| topic.name == wanted)?;

@@ -1,6 +1,6 @@
 //! The workers that share flows, with their shards.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{buttons, of_worker};
 use crate::format::{count, name, plural, prose};
@@ -23,7 +23,7 @@ pub(crate) fn content(
     workers: &[Worker],
     errors: &[String],
     session: &Session,
-) -> Markup {
+) -> Html {
     html! {
         h1 { "Workers" }
         (reminder(overview))
@@ -40,7 +40,7 @@ pub(crate) fn content(
     }
 }
 
-fn alone(overview: &Overview<'_>, session: &Session) -> Markup {
+fn alone(overview: &Overview<'_>, session: &Session) -> Html {
     let elsewhere = overview.flows.iter().filter(|flow| ["standby", "fenced"].contains(&flow.state)).count();
     html! {
         p {
@@ -51,7 +51,7 @@ fn alone(overview: &Overview<'_>, session: &Session) -> Markup {
     }
 }
 
-fn row(index: usize, worker: &Worker, session: &Session) -> [Markup; 6] {
+fn row(index: usize, worker: &Worker, session: &Session) -> [Html; 6] {
     let is_drained = ["draining", "drained"].contains(&worker.state.as_str());
     [
         html! { (name(&worker.name)) p class="note" { (name(&worker.address)) } },

@@ -1,6 +1,6 @@
 //! A button and a dialog for each action that the caller's role allows. Without a script, the commands are shown instead.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::field::quoted;
 use super::{Action, Risk};
@@ -8,7 +8,7 @@ use crate::format::name;
 use crate::view::Session;
 
 /// Actions as a named group, which says so if the role allows none of them.
-pub(crate) fn toolbar(label: &str, actions: &[Action], session: &Session) -> Markup {
+pub(crate) fn toolbar(label: &str, actions: &[Action], session: &Session) -> Html {
     html! {
         @if !actions.is_empty() {
             div class="toolbar" role="group" aria-label=(label) {
@@ -22,7 +22,7 @@ pub(crate) fn toolbar(label: &str, actions: &[Action], session: &Session) -> Mar
     }
 }
 
-pub(crate) fn buttons(actions: &[Action], session: &Session) -> Markup {
+pub(crate) fn buttons(actions: &[Action], session: &Session) -> Html {
     let allowed: Vec<&Action> = actions.iter().filter(|action| action.is_allowed(session)).collect();
     html! {
         @if !allowed.is_empty() {
@@ -41,7 +41,7 @@ pub(crate) fn buttons(actions: &[Action], session: &Session) -> Markup {
     }
 }
 
-fn dialog(action: &Action) -> Markup {
+fn dialog(action: &Action) -> Html {
     let named = |part: &str| format!("{}-{part}", action.id);
     let (is_risky, previews_at_once) = (action.risk > Risk::Low, action.risk >= Risk::Move);
     let result = html! { div class="result" data-result role="status" {} };
@@ -95,7 +95,7 @@ fn dialog(action: &Action) -> Markup {
 }
 
 /// A name that begins like an option stands behind all options.
-fn command(action: &Action) -> Markup {
+fn command(action: &Action) -> Html {
     let (behind, words): (Vec<&String>, Vec<&String>) =
         action.command.iter().partition(|word| word.starts_with('-'));
     html! {

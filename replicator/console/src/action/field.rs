@@ -1,6 +1,6 @@
 //! What a dialog asks for. dialogs.js turns each kind of field into JSON and into words of the command.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(super) struct Field {
     /// Its name in the call.
@@ -109,7 +109,7 @@ impl Field {
         Self { is_folded: true, ..self }
     }
 
-    pub(super) fn input(&self, action: &str) -> Markup {
+    pub(super) fn input(&self, action: &str) -> Html {
         match self.kind {
             Kind::Fixed => {
                 html! { input type="hidden" name=(self.name) value=(self.value) data-kind=(self.kind.name()) data-option=(self.option); }
@@ -136,7 +136,7 @@ impl Field {
         }
     }
 
-    fn text_input(&self, action: &str) -> Markup {
+    fn text_input(&self, action: &str) -> Html {
         let id = format!("{action}-{}", self.name);
         let hint = format!("{id}-hint");
         let is_number = matches!(self.kind, Kind::Number | Kind::Minutes);
@@ -154,7 +154,7 @@ impl Field {
     }
 
     /// The words of the command that come from this field, until the script has filled them in.
-    pub(super) fn words(&self) -> Markup {
+    pub(super) fn words(&self) -> Html {
         let placeholder = match self.kind {
             Kind::Minutes => "DURATION".to_owned(),
             _ => self.name.replace('_', "-").to_uppercase(),

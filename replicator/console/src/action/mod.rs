@@ -93,7 +93,7 @@ impl Action {
         Self { fields: vec![Field::reason(false)], ..action }
     }
 
-    fn is_allowed(&self, session: &Session) -> bool {
+    pub(crate) fn is_allowed(&self, session: &Session) -> bool {
         (session.may_call)(self.method, &self.route)
     }
 }

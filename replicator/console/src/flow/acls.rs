@@ -1,6 +1,6 @@
 //! ACLs of copied topics, and whether the target has them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::name;
 use crate::list::{Listed, Query, Row};
@@ -26,7 +26,7 @@ impl Row for Acl<'_> {
     }
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Html {
     let mut acls = details.acls.clone();
     acls.sort_by_key(|one| (tone(&one.state), one.topic, one.principal));
     let listed = Listed::new(&acls, query);

@@ -1,6 +1,6 @@
 //! Topic configs that differ between source and target, and why.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{name, time};
 use crate::link::topic as topic_link;
@@ -27,7 +27,7 @@ impl Row for Config<'_> {
     }
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Html {
     let mut configs = details.configs.clone();
     configs.sort_by_key(|one| (tone(one.state), one.topic, one.key));
     let listed = Listed::new(&configs, query);

@@ -1,6 +1,6 @@
 //! The operation that runs, and reports of operations and drills.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{buttons, drill, moves, toolbar};
 use crate::format::{grouped, name, prose, time};
@@ -13,13 +13,13 @@ use crate::view::{FlowDetails, Report, ReportStep, Session};
 const STEPS: [Column; 4] =
     [Column::text("Step"), Column::short("Result"), Column::number("Took"), Column::text("Found")];
 
-pub(super) fn content(details: &FlowDetails<'_>, pair: Option<&Pair<'_>>, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, pair: Option<&Pair<'_>>, session: &Session) -> Html {
     let (flow, failover, now_ms) = (&details.flow, &details.failover, details.now_ms);
     let operations =
         toolbar("Operation actions", failover.can_abort.then(|| moves::abort(flow.id)).as_slice(), session);
     let drills =
         toolbar("Drill actions", &pair.map(|pair| drill::all(flow, pair)).unwrap_or_default(), session);
-    let forced = buttons(&pair.map(moves::forced_failovers).unwrap_or_default(), session);
+    let forced = pair.map(moves::forced_failovers).unwrap_or_default();
     html! {
         section id="operations" aria-labelledby="operations-title" {
             div class="heading" { h2 id="operations-title" { "Operations" } (operations) }
@@ -35,18 +35,18 @@ pub(super) fn content(details: &FlowDetails<'_>, pair: Option<&Pair<'_>>, sessio
             @if failover.drills.is_empty() { p class="empty" { "No drills yet." } }
             (reports(details, "drills", &failover.drills))
         }
-        @if !forced.0.is_empty() {
+        @if forced.iter().any(|action| action.is_allowed(session)) {
             section id="forced" aria-labelledby="forced-title" {
                 h2 id="forced-title" { "If a cluster answers but is unusable" }
                 p { "As long as the active cluster answers Strait, every move waits for its last records. A forced failover does not wait, and leaves them behind." }
-                (forced)
+                (buttons(&forced, session))
             }
         }
     }
 }
 
 /// `resource` is where the REST API has them.
-fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Markup {
+fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Html {
     let flow = details.flow.id;
     html! {
         @for report in reports {
@@ -64,11 +64,11 @@ fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Mar
     }
 }
 
-fn title(report: &Report, now_ms: i64) -> Markup {
+fn title(report: &Report, now_ms: i64) -> Html {
     html! { (time(report.started_at_ms, now_ms)) " " strong { (report.kind) } " " (badge(report.state)) }
 }
 
-fn body(report: &Report) -> Markup {
+fn body(report: &Report) -> Html {
     let row = |step: &ReportStep| {
         [
             cell(words(&step.name)),

@@ -1,6 +1,6 @@
 //! The instances of the pair's gateway, and their clients.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{UNKNOWN, count, name, plural, prose, time};
 use crate::state::{badge, labelled_badge};
@@ -16,7 +16,7 @@ const COLUMNS: [Column; 5] = [
 ];
 
 /// Nothing if the pair has no gateway.
-pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>) -> Html {
     let Some(gateway) = &details.gateway else { return html! {} };
     html! {
         section id="gateway" aria-labelledby="gateway-title" {
@@ -41,7 +41,7 @@ fn of_phase(phase: &str) -> &'static str {
 }
 
 /// What a silent instance last said may be outdated, so it is shown as unknown.
-fn row(details: &FlowDetails<'_>, instance: &GatewayInstance) -> [Markup; 5] {
+fn row(details: &FlowDetails<'_>, instance: &GatewayInstance) -> [Html; 5] {
     let title = html! { (name(&instance.name)) p class="note" { (name(&instance.address)) } };
     if instance.is_silent {
         let state = html! {
@@ -71,7 +71,7 @@ fn row(details: &FlowDetails<'_>, instance: &GatewayInstance) -> [Markup; 5] {
 }
 
 /// An instance names only the client ids with the most connections.
-fn clients(instance: &GatewayInstance) -> Markup {
+fn clients(instance: &GatewayInstance) -> Html {
     let named = instance.clients.values().fold(0, |sum: usize, connections| sum.saturating_add(*connections));
     let others = instance.connections.saturating_sub(named);
     html! {

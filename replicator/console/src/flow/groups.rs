@@ -1,6 +1,6 @@
 //! Consumer groups of a flow, and why their offsets are not synced.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, toolbar};
 use crate::format::{count, name, prose, records};
@@ -31,7 +31,7 @@ impl Row for Group {
     }
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Html {
     let mut groups = details.groups.clone();
     groups.sort_by(|one, other| tone(one.state).cmp(&tone(other.state)).then_with(|| one.id.cmp(&other.id)));
     let listed = Listed::new(&groups, query);

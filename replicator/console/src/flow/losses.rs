@@ -1,6 +1,6 @@
 //! The ledger: source offsets that will never be copied.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{UNKNOWN, grouped, name, time};
 use crate::link::topic as topic_link;
@@ -27,7 +27,7 @@ impl Row for Loss<'_> {
     }
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Html {
     let newest: Vec<Loss<'_>> = details.losses.iter().rev().cloned().collect();
     let listed = Listed::new(&newest, query);
     html! {
@@ -47,7 +47,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
     }
 }
 
-fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Markup; 5] {
+fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Html; 5] {
     let is_bounded = loss.first_offset >= 0 && loss.last_offset >= loss.first_offset;
     let number = is_bounded.then(|| grouped((loss.last_offset - loss.first_offset).saturating_add(1)));
     [

@@ -25,7 +25,7 @@ mod settings;
 // The most important of each section.
 mod summary;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::events;
 use crate::format::{count, name};
@@ -35,12 +35,7 @@ use crate::pair::{Extent, Pair, banner, card};
 use crate::state::{badge, explanation};
 use crate::view::{Flow, FlowDetails, Session};
 
-pub(crate) fn content(
-    details: &FlowDetails<'_>,
-    section: Section,
-    query: &Query,
-    session: &Session,
-) -> Markup {
+pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query, session: &Session) -> Html {
     let flow = &details.flow;
     let path = link(flow.id, section);
     let pair = Pair::of(&details.standing, flow);
@@ -83,12 +78,12 @@ pub(crate) fn content(
     }
 }
 
-fn title(flow: &Flow<'_>) -> Markup {
+fn title(flow: &Flow<'_>) -> Html {
     html! { (name(flow.source)) " \u{2192} " (name(flow.target)) }
 }
 
 /// The way back from a page below a section.
-pub(crate) fn breadcrumbs(flow: &Flow<'_>, section: Section) -> Markup {
+pub(crate) fn breadcrumbs(flow: &Flow<'_>, section: Section) -> Html {
     html! {
         nav class="back" aria-label="Breadcrumbs" {
             a href=(link(flow.id, Section::Summary)) { (title(flow)) } " / " a href=(link(flow.id, section)) { (section.title()) }
@@ -97,7 +92,7 @@ pub(crate) fn breadcrumbs(flow: &Flow<'_>, section: Section) -> Markup {
 }
 
 /// The five tabs, and the sections of the current one. The summary has its own link to the events.
-fn tabs(details: &FlowDetails<'_>, current: Section) -> Markup {
+fn tabs(details: &FlowDetails<'_>, current: Section) -> Html {
     let (id, tab) = (details.flow.id, current.tab());
     html! {
         nav class="sections" aria-label="Flow" {
@@ -119,7 +114,7 @@ fn tabs(details: &FlowDetails<'_>, current: Section) -> Markup {
 }
 
 /// Says that a list is not current, if another instance keeps it.
-fn elsewhere(details: &FlowDetails<'_>) -> Markup {
+fn elsewhere(details: &FlowDetails<'_>) -> Html {
     html! {
         @if details.is_synced_elsewhere {
             p class="warning" { "Another instance syncs this, so the list is empty or stale. Open the console of that instance." }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{lag, name, records};
 use crate::link::topic as topic_link;
@@ -45,7 +45,7 @@ pub(crate) fn sort(partitions: &mut [Partition<'_>]) {
     });
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Html {
     let mut partitions = details.partitions.clone();
     sort(&mut partitions);
     let listed = Listed::new(&partitions, query);
@@ -60,11 +60,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
 }
 
 /// With `flow`, partitions are of several topics, which are linked.
-pub(crate) fn list(
-    partitions: &[&Partition<'_>],
-    flow: Option<&str>,
-    page: Option<(&str, &Query)>,
-) -> Markup {
+pub(crate) fn list(partitions: &[&Partition<'_>], flow: Option<&str>, page: Option<(&str, &Query)>) -> Html {
     let rows = partitions.iter().map(|one| {
         [
             html! { @if let Some(flow) = flow { a href=(topic_link(flow, one.topic)) { (name(one.topic)) } " " } (one.partition) },

@@ -1,6 +1,6 @@
 //! Whether a flow can fail over now.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::{UNKNOWN, duration, name, prose, records, time};
 use crate::link::group as group_link;
@@ -13,7 +13,7 @@ const REPLAY: [Column; 3] = [Column::text("Group"), Column::number("Records"), C
 /// Groups on the page.
 const ROWS: usize = 50;
 
-pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>) -> Html {
     if details.flow.is_held() {
         let text = "Strait checks only a flow that is copying.";
         return html! { section { p class="empty" { (text) } } };
@@ -39,11 +39,11 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
     }
 }
 
-fn verdict(readiness: &Readiness) -> Markup {
+fn verdict(readiness: &Readiness) -> Html {
     badge(if readiness.is_ready { "ready" } else { "not_ready" })
 }
 
-fn numbers(readiness: &Readiness) -> Markup {
+fn numbers(readiness: &Readiness) -> Html {
     html! {
         dl class="numbers card" {
             div { dt { "The target" } dd { (verdict(readiness)) } }
@@ -53,7 +53,7 @@ fn numbers(readiness: &Readiness) -> Markup {
 }
 
 /// Failures come first.
-fn checks(checks: &[Check]) -> Markup {
+fn checks(checks: &[Check]) -> Html {
     let mut checks: Vec<&Check> = checks.iter().collect();
     checks.sort_by_key(|check| tone(check.level));
     let rows = checks.into_iter().map(|check| {
@@ -63,7 +63,7 @@ fn checks(checks: &[Check]) -> Markup {
     html! { div class="checks" { (table("Checks", CHECKS, rows, None)) } }
 }
 
-fn replay(flow: &str, groups: &[Replay]) -> Markup {
+fn replay(flow: &str, groups: &[Replay]) -> Html {
     let rows = groups.iter().take(ROWS).map(|one| {
         let group = html! { a href=(group_link(flow, &one.group)) { (name(&one.group)) } };
         [group, cell(records(one.records)), prose(&one.reason)]

@@ -1,6 +1,6 @@
 //! The settings of a flow, and where each is from.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, buttons};
 use crate::format::{name, time};
@@ -10,7 +10,7 @@ use crate::view::{FlowDetails, Session, Setting};
 
 const COLUMNS: [Column; 3] = [Column::text("Setting"), Column::text("Value"), Column::text("From")];
 
-pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Html {
     let Some(settings) = &details.settings else {
         return html! {
             section aria-labelledby="settings" {
@@ -43,7 +43,7 @@ pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
     }
 }
 
-fn list(settings: &[&Setting], caption: &str, now_ms: i64) -> Markup {
+fn list(settings: &[&Setting], caption: &str, now_ms: i64) -> Html {
     let rows = settings.iter().map(|setting| {
         [
             html! { code { (name(&setting.key)) } },

@@ -1,6 +1,6 @@
 //! The most important of a flow on about one screen: its state and errors, the numbers, the charts and the last events.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::gateway;
 use crate::action::{self, toolbar};
@@ -15,7 +15,7 @@ use crate::view::{Flow, FlowDetails, FlowError, Session};
 /// Events that are shown.
 const ROWS: usize = 5;
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Html {
     let (flow, now_ms) = (&details.flow, details.now_ms);
     let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
     let controls = action::flow::controls(flow, limit.map(|limit| limit.value.as_str()));
@@ -46,7 +46,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
 }
 
 /// Where only some partitions have stopped, the others are still copied, so it says how many.
-fn state(flow: &Flow<'_>) -> Markup {
+fn state(flow: &Flow<'_>) -> Html {
     match flow.stopped_partitions {
         stopped if stopped == 0 || stopped == flow.partition_count => badge(flow.state),
         stopped => labelled_badge(flow.state, &format!("{} stopped", plural(stopped, "partition"))),
@@ -54,7 +54,7 @@ fn state(flow: &Flow<'_>) -> Markup {
 }
 
 /// They are folded, because the pair's problems already name their cause.
-fn errors(details: &FlowDetails<'_>) -> Markup {
+fn errors(details: &FlowDetails<'_>) -> Html {
     let errors = &details.flow.errors;
     let told = |error: &FlowError<'_>| {
         html! {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, buttons};
 use crate::format::{UNKNOWN, count, lag, name, per_second, records};
@@ -102,7 +102,7 @@ pub(crate) fn rate(topic: &Topic<'_>) -> String {
     topic.records_per_second.map_or_else(|| UNKNOWN.to_owned(), per_second)
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Html {
     let flow = &details.flow;
     let can_select = !flow.is_held() && (session.may_call)("POST", "/v1/flows/{flow}/topics/{topic}/pause");
     let topics = of(details);
@@ -129,8 +129,8 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
     }
 }
 
-fn row(topic: &Topic<'_>, flow: &str, can_select: bool) -> [Markup; 6] {
-    let if_copied = |text: String| if topic.partition_count > 0 { cell(text) } else { Markup::default() };
+fn row(topic: &Topic<'_>, flow: &str, can_select: bool) -> [Html; 6] {
+    let if_copied = |text: String| if topic.partition_count > 0 { cell(text) } else { Html::default() };
     [
         html! {
             div class="choice" {

@@ -1,6 +1,6 @@
 //! Verifications of a flow: how far the newest one is, what it found, and the earlier ones.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, toolbar};
 use crate::format::{count, grouped, name, prose, time, total};
@@ -28,7 +28,7 @@ const EARLIER: [Column; 6] = [
     Column::short("Report"),
 ];
 
-pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Html {
     let (flow, verifications) = (details.flow.id, details.verifications.as_deref());
     let newest = verifications.and_then(<[Verification]>::first);
     let earlier = verifications.and_then(|all| all.get(1..)).unwrap_or_default();
@@ -63,7 +63,7 @@ pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
     }
 }
 
-fn result(details: &FlowDetails<'_>, one: &Verification) -> Markup {
+fn result(details: &FlowDetails<'_>, one: &Verification) -> Html {
     let row = |difference: &Difference| {
         let Difference { topic, partition, kind, records, source_offset, target_offset } = difference;
         [
@@ -100,7 +100,7 @@ fn result(details: &FlowDetails<'_>, one: &Verification) -> Markup {
     }
 }
 
-fn download(flow: &str, one: &Verification) -> Markup {
+fn download(flow: &str, one: &Verification) -> Html {
     let path = format!("/v1/flows/{}/verifications/{}", encoded(flow), encoded(&one.id));
     html! { a href=(path) download={ (flow) "-verification-" (one.id) ".json" } { "Download" } }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strait_health::{CopyState, NextStep, Protection, Severity};
 
 use super::Pair;
@@ -25,7 +25,7 @@ pub(crate) enum Extent {
 }
 
 /// `here` is the address of the page, to which no button should lead.
-pub(crate) fn card(pair: &Pair<'_>, extent: Extent, here: &str, session: &Session) -> Markup {
+pub(crate) fn card(pair: &Pair<'_>, extent: Extent, here: &str, session: &Session) -> Html {
     let (verdict, [first, second]) = (<&str>::from(pair.verdict()), pair.clusters);
     let notes = BTreeSet::from_iter(pair.sets.iter().flat_map(|set| &set.notes));
     html! {
@@ -48,7 +48,7 @@ pub(crate) fn card(pair: &Pair<'_>, extent: Extent, here: &str, session: &Sessio
 }
 
 /// Only what is wrong or under way, for pages that are about something else.
-pub(crate) fn banner(pair: Option<&Pair<'_>>, here: &str, session: &Session) -> Markup {
+pub(crate) fn banner(pair: Option<&Pair<'_>>, here: &str, session: &Session) -> Html {
     html! {
         @if let Some(pair) = pair.filter(|pair| pair.next_step().is_some()) {
             div class="pair compact" id="banner" data-tone=(tone(pair.verdict().into()).class()) {
@@ -60,8 +60,8 @@ pub(crate) fn banner(pair: Option<&Pair<'_>>, here: &str, session: &Session) -> 
 }
 
 /// The clusters keep their places, and the arrow turns round when clients move.
-fn set(pair: &Pair<'_>, set: &Protection) -> Markup {
-    let Some((copy, other_copies)) = set.copies.split_first() else { return Markup::default() };
+fn set(pair: &Pair<'_>, set: &Protection) -> Html {
+    let Some((copy, other_copies)) = set.copies.split_first() else { return Html::default() };
     let [first, second] = pair.clusters;
     let (state, label) = match copy.state {
         CopyState::Current => ("current", "current copy"),
@@ -125,8 +125,8 @@ fn scope(pair: &Pair<'_>, set: &Protection) -> String {
     }
 }
 
-fn advice(pair: &Pair<'_>, here: &str, session: &Session) -> Markup {
-    let Some(step) = pair.next_step() else { return Markup::default() };
+fn advice(pair: &Pair<'_>, here: &str, session: &Session) -> Html {
+    let Some(step) = pair.next_step() else { return Html::default() };
     let problems = pair.problems();
     // Critical problems are never folded.
     let (shown, folded): (Vec<_>, Vec<_>) = problems
@@ -156,7 +156,7 @@ fn advice(pair: &Pair<'_>, here: &str, session: &Session) -> Markup {
 }
 
 /// A link to the page that a step shows, or to the one that has its action.
-fn shortcut(step: &NextStep, here: &str, class: Option<&str>) -> Markup {
+fn shortcut(step: &NextStep, here: &str, class: Option<&str>) -> Html {
     use strait_health::Section as Shown;
     let (section, label) = match step.section {
         Some(Shown::Topics) => (Section::Topics, "Show topics"),
@@ -171,8 +171,8 @@ fn shortcut(step: &NextStep, here: &str, class: Option<&str>) -> Markup {
     html! { @if address != here { a class=[class] href=(address) { (label) } } }
 }
 
-fn progress(pair: &Pair<'_>) -> Markup {
-    let Some((operation, progress)) = pair.operation().zip(pair.progress()) else { return Markup::default() };
+fn progress(pair: &Pair<'_>) -> Html {
+    let Some((operation, progress)) = pair.operation().zip(pair.progress()) else { return Html::default() };
     let age = duration((pair.standing.health.evaluated_at_ms - progress.started_at_ms) as f64 / 1_000.0);
     html! {
         div class="operation" {
