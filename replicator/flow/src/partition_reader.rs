@@ -115,6 +115,10 @@ impl PartitionReader {
         Self { isolation: IsolationLevel::ReadCommitted, ..self }
     }
 
+    pub fn with_isolation(self, isolation: IsolationLevel) -> Self {
+        Self { isolation, ..self }
+    }
+
     /// Takes from `ahead`, which must belong to the same cluster, the answers that it has for this partition.
     pub fn using(self, ahead: &ReadAhead) -> Self {
         Self { ahead: Some(ahead.clone()), ..self }

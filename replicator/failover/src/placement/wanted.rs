@@ -25,7 +25,7 @@ pub struct Wanted {
     pub has_unsent: bool,
     /// How many these are, once they were counted.
     pub unsent_records: Option<u64>,
-    /// The flow leaves the topics of these transactions paused, which are open at its target.
+    /// The flow leaves the partitions of these transactions paused, which are open at its target.
     pub blocked_by: Vec<BlockingTransaction>,
     /// Grows whenever either flow of the pair has to begin or stop copying something.
     pub generation: i64,
@@ -125,6 +125,11 @@ impl Wanted {
     /// For the flows of a pair whose placement cannot be parsed. Copying could overwrite newer records, so they wait for a person.
     pub fn unreadable() -> Self {
         Self { is_held: true, has_unsent: true, ..Self::default() }
+    }
+
+    /// The topics whose clients have left the flow's source, or that it does not copy because of a move.
+    pub fn away(&self) -> TopicSet {
+        if self.is_held { TopicSet::ALL } else { self.left_out.with(&self.at_target) }
     }
 
     /// The topics at the flow's target, if others are at its source.

@@ -1,7 +1,6 @@
 //! The topics, names and offsets with which a flow's moved clients work. They must stay as they are until those clients return. Pure.
 
 use strait_failover::placement::Wanted;
-use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::{CopiedTopics, is_moved_pattern};
 use strait_replicator_flow::configuration::{Flow, Offsets};
 
@@ -68,7 +67,7 @@ fn changed_key(before: &Flow, after: &Flow, wanted: &Wanted) -> Option<&'static 
             || !before.may_keep_offsets() && after.may_keep_offsets();
         return name.or(gains_offsets.then_some("offsets")).filter(|_| !wanted.is_held);
     }
-    let away = if wanted.is_held { TopicSet::ALL } else { wanted.left_out.with(&wanted.at_target) };
+    let away = wanted.away();
     if away.is_open_ended() {
         let keeps_offsets =
             before.offsets == after.offsets && before.offsets_of_topics().eq(after.offsets_of_topics());
@@ -86,6 +85,8 @@ fn changed_key(before: &Flow, after: &Flow, wanted: &Wanted) -> Option<&'static 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+
+    use strait_failover::topic_set::TopicSet;
 
     use super::*;
 

@@ -179,8 +179,7 @@ impl FailoverOperations {
             return Ok(());
         };
         control.read_documents_at(&flow.target, id).await?;
-        let wanted = control.wanted(id);
-        let has_moved = wanted.is_held || wanted.left_out.with(&wanted.at_target).contains(topic);
+        let has_moved = control.wanted(id).away().contains(topic);
         match self.home_of_uncopied(&flow, topic).filter(|_| has_moved).transpose()? {
             Some(home) => Err(ControlError::Conflict(format!(
                 "flow {id} cannot copy {topic} while its other topics are active at {}. Leave the clients of {topic} at {home}, and add \

@@ -74,7 +74,8 @@ async fn overwritten(leg: &Leg, mut lasts: Offsets, is_anonymous: bool) -> Resul
     let writers = &Arc::new(writers);
     let probed =
         leg.read_each_from(leg.flow.isolation.into(), lasts, PROBED_AT_ONCE, |(place, last)| async move {
-            let reader = leg.isolated(leg.source_reader(&place)).without(writers.clone());
+            let reader =
+                leg.source_reader(&place).with_isolation(leg.flow.isolation.into()).without(writers.clone());
             let no_leader = || NotDone::not_yet(format!("{}-{} has no leader", place.0, place.1));
             let leader = reader.known_leader().await.ok_or_else(no_leader)?;
             let batch = reader.batch_at(&leader, last).await.map_err(NotDone::not_yet)?;

@@ -89,14 +89,6 @@ impl Leg {
         self.source_reader(place).with_record_rules(self.flow.record_rules(&place.0))
     }
 
-    /// Gives a reader of the source the flow's isolation level.
-    pub(super) fn isolated(&self, reader: PartitionReader) -> PartitionReader {
-        match self.flow.isolation.into() {
-            IsolationLevel::ReadCommitted => reader.committed(),
-            IsolationLevel::ReadUncommitted => reader,
-        }
-    }
-
     /// Reads the remote partition of a partition of the source.
     pub(super) fn target_reader(&self, (topic, partition): &Place) -> PartitionReader {
         PartitionReader::new(self.target.clone(), self.remote_topic(topic), *partition)

@@ -58,7 +58,10 @@ pub(super) async fn pass_copies(steps: &Steps, starting: &Starting) -> Result<()
     let (beyond, returning) =
         (&leg.copied_beyond(&uncertain).await?, &Arc::new(leg.returning_producers().await?));
     let checked = read_each(partitions, |resting| async move {
-        let reader = leg.isolated(leg.copied_reader(&resting.place)).without(returning.clone());
+        let reader = leg
+            .copied_reader(&resting.place)
+            .with_isolation(leg.flow.isolation.into())
+            .without(returning.clone());
         // Only the flow can count off the records that a killed daemon has copied beyond the position.
         let may_pass = beyond.get(&resting.place) <= Some(&0) && !resting.has_record_to_copy(reader).await?;
         Ok::<_, NotDone>(may_pass.then_some((resting.place, resting.passed)))

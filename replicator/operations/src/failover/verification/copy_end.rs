@@ -106,10 +106,8 @@ async fn read_ahead(
         at_target.push(((sides.remote_topic(&name.topic), name.partition), start.target));
         starts.push(start);
     }
-    let isolation =
-        if sides.is_committed() { IsolationLevel::ReadCommitted } else { IsolationLevel::ReadUncommitted };
     tokio::join!(
-        sides.source_ahead.load(&sides.source, isolation, &at_source),
+        sides.source_ahead.load(&sides.source, sides.isolation(), &at_source),
         sides.target_ahead.load(&sides.target, IsolationLevel::ReadCommitted, &at_target)
     );
     Ok(starts)

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strait_client::{Cluster, ListOffsetsAt};
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_failover::verification::{Mark, Rules, marks};
 use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules, without_append_time};
@@ -88,10 +88,11 @@ impl Log {
         (cluster, ahead): (&Cluster, &ReadAhead),
         (topic, partition): (&str, i32),
         left_out: Arc<BTreeSet<i64>>,
-        is_committed: bool,
+        isolation: IsolationLevel,
     ) -> Result<Option<Self>, LogError> {
-        let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition).using(ahead);
-        let reader = if is_committed { reader.committed() } else { reader };
+        let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition)
+            .using(ahead)
+            .with_isolation(isolation);
         let leader = reader.leader().await?;
         Ok(leader.map(|leader| Self {
             reader,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use strait_client::{Cluster, Metadata, Topic, TopicConfig};
+use strait_client::{Cluster, IsolationLevel, Metadata, Topic, TopicConfig};
 use strait_failover::Place;
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::verification::{
@@ -12,7 +12,7 @@ use strait_failover::verification::{
 use strait_replicator_core::copy::{Identity, StateName};
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
-use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
+use strait_replicator_flow::configuration::{Flow, Start, Timestamps};
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::{
     CopiedPartition, Direction, HiddenTopicSearch, StoredCopy, WritersBeside, selected_topics,
@@ -279,9 +279,8 @@ impl Sides {
         self.back.as_ref().map(|back| back.record_rules(remote_topic))
     }
 
-    /// Whether the copy has committed records only.
-    pub(super) fn is_committed(&self) -> bool {
-        self.flow.isolation == Isolation::ReadCommitted
+    pub(super) fn isolation(&self) -> IsolationLevel {
+        self.flow.isolation.into()
     }
 
     pub(super) fn rules(&self, copied: &CopiedPartition) -> Rules {

@@ -1,6 +1,6 @@
 //! What partitions of a verification are compared with, and the logs of one of them.
 
-use strait_client::ListOffsetsAt;
+use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::verification::{PartitionVerification, Rules, Scope};
 use strait_replicator_flow::flow::CopiedPartition;
 
@@ -73,7 +73,7 @@ impl Work<'_> {
             (&sides.source, &sides.source_ahead),
             place,
             others.at_source.clone(),
-            sides.is_committed(),
+            sides.isolation(),
         )
         .await?;
         // After a move, the last value of a key may have been written at either cluster.
@@ -92,8 +92,13 @@ impl Work<'_> {
             .with_record_rules(record_rules.clone(), !rules.has_append_times)
             .refilled_at(copied.refill.clone());
         let place = (remote_topic, name.partition);
-        let Some(target) =
-            Log::open((&sides.target, &sides.target_ahead), place, others.at_target.clone(), true).await?
+        let Some(target) = Log::open(
+            (&sides.target, &sides.target_ahead),
+            place,
+            others.at_target.clone(),
+            IsolationLevel::ReadCommitted,
+        )
+        .await?
         else {
             return Ok(Opened::SourceOnly(source));
         };

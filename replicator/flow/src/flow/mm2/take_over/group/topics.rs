@@ -10,7 +10,6 @@ use strait_replicator_core::mirror_maker::Alignment;
 use strait_wire::batch::Record;
 
 use super::verdict::{Progress, Uncompared};
-use crate::configuration::Isolation;
 use crate::flow::copy_end::{CopySearch, RemoteLog};
 use crate::flow::mm2::take_over::{TakeOver, TakeOverError};
 use crate::flow::provenance::WritersBeside;
@@ -66,12 +65,13 @@ impl Topics {
             false => reader.without_schema_ids(&rules).without(all_flows.clone()),
         };
         // The target comes first, so that the source has the original of every copy.
-        let remote = Logs::list(&take_over.target, remote_topic, true, of_copies).await?;
-        let is_committed = take_over.flow.isolation == Isolation::ReadCommitted;
+        let remote =
+            Logs::list(&take_over.target, remote_topic, IsolationLevel::ReadCommitted, of_copies).await?;
         let of_originals = |reader: PartitionReader| {
             reader.with_record_rules(rules.clone()).without(writers.at_source.clone())
         };
-        let mut source = Logs::list(&take_over.source, topic, is_committed, &of_originals).await?;
+        let mut source =
+            Logs::list(&take_over.source, topic, take_over.flow.isolation.into(), &of_originals).await?;
         // Unless it was told otherwise, the former replicator has not waited for the end of a transaction.
         for (partition, log) in &mut source.partitions {
             let reader = PartitionReader::new(take_over.source.clone(), topic.to_owned(), *partition);
@@ -238,12 +238,12 @@ impl Logs {
     async fn list(
         cluster: &Cluster,
         topic: &str,
-        is_committed: bool,
+        isolation: IsolationLevel,
         configure: impl Fn(PartitionReader) -> PartitionReader,
     ) -> Result<Self, TakeOverError> {
         let reader = |partition| {
-            let reader = configure(PartitionReader::new(cluster.clone(), topic.to_owned(), partition));
-            if is_committed { reader.committed() } else { reader }
+            configure(PartitionReader::new(cluster.clone(), topic.to_owned(), partition))
+                .with_isolation(isolation)
         };
         let mut logs =
             Self { cluster: cluster.clone(), topic: topic.to_owned(), partitions: BTreeMap::new() };
@@ -257,9 +257,9 @@ impl Logs {
         }
         let written = logs.offsets(ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await?;
         let starts = logs.offsets(ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await?;
-        let ends = match is_committed {
-            true => logs.offsets(ListOffsetsAt::Latest, IsolationLevel::ReadCommitted).await?,
-            false => written.clone(),
+        let ends = match isolation {
+            IsolationLevel::ReadCommitted => logs.offsets(ListOffsetsAt::Latest, isolation).await?,
+            IsolationLevel::ReadUncommitted => written.clone(),
         };
         for (index, log) in logs.partitions.values_mut().enumerate() {
             (log.offsets, log.written) = (starts[index]..ends[index], written[index]);
