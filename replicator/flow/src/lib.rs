@@ -21,6 +21,8 @@ pub mod alter_configs;
 pub mod cluster_id;
 // Creates Strait's own topics.
 pub mod create_topic;
+// ACLs that close topics for applications.
+pub mod denials;
 // MirrorMaker 2's internal topics.
 pub mod internal_topic;
 // Builds the batches for Strait's and MirrorMaker 2's internal topics.

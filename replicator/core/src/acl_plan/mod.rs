@@ -111,6 +111,19 @@ impl AclPlan {
         self.left_out.extend(left_out.map(|(acl, _)| (acl, LeftOut::ClientsAtTarget)));
     }
 
+    /// The wanted denials of WRITE that the target has although the flow has not `made` them, each with its pattern at the source.
+    pub fn denials_of_others(
+        &self,
+        made: &BTreeMap<TopicAcl, AclOrigin>,
+    ) -> BTreeMap<TopicAcl, TopicPattern> {
+        let of_others = self.wanted.iter().filter(|(_, remote)| {
+            (remote.permission, remote.operation) == (Permission::Deny, Operation::WRITE)
+                && !made.contains_key(remote)
+                && !self.create.contains_key(remote)
+        });
+        of_others.map(|(acl, remote)| (remote.clone(), acl.topics.clone())).collect()
+    }
+
     /// Nothing is to be written, neither to the target nor to the state topic.
     pub fn is_settled(&self) -> bool {
         self.create.is_empty() && self.remove.is_empty() && self.forget.is_empty()

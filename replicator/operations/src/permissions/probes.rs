@@ -1,31 +1,25 @@
 //! Asks a broker what the principal may do, with requests that change nothing.
 //!
-//! Metadata reports the authorized operations of the cluster and of topics, including topics that do not exist (KIP-430). For groups,
-//! the probe is a request that is certain to fail: a broker authorizes it before it looks at anything else, so
-//! any other error proves the permission, even on a broker that is not the coordinator.
+//! Metadata reports the authorized operations of the cluster and of topics. For groups, the probe is a request that is certain to fail: a
+//! broker authorizes it before it looks at anything else, so any other error proves the permission, even on a broker that is not the
+//! coordinator.
 
 use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
 use strait_client::{Cluster, Connection, ConnectionError};
+use strait_replicator_flow::denials::{NOT_REPORTED, TOO_OLD, authorized_operations};
 use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::describe_acls::DescribeAclsRequest;
 use strait_wire::message::describe_groups::DescribeGroupsRequest;
 use strait_wire::message::heartbeat::HeartbeatRequest;
-use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::comparison::{Access, Answers};
 use super::needs::{Need, Operation, ResourceType};
 
-/// The versions of Metadata that report authorized operations for both topics and the cluster.
-const FIRST_VERSION: i16 = 8;
-const LAST_VERSION: i16 = 10;
-/// Kafka's value for operations that it does not report.
-const NOT_REPORTED: i32 = i32::MIN;
 const TOPICS_PER_REQUEST: usize = 1_000;
 const PROBES_AT_ONCE: usize = 32;
-const TOO_OLD: &str = "the broker does not report authorized operations; this needs Kafka 2.3 or later, and some managed services never do";
 
 /// One broker is enough, because it answers for the whole cluster.
 pub(crate) async fn any_connection(cluster: &Cluster) -> Result<Connection, String> {
@@ -52,25 +46,6 @@ pub(crate) async fn own_topics(connection: &Connection) -> TopicNames {
         matches!(access, Some(Access::Operations { exists: true, .. }))
     };
     KNOWN.into_iter().find(exists).unwrap_or(CURRENT)
-}
-
-/// Those of the topics that exist and that the principal may describe, but not write to.
-pub(crate) async fn unwritable(
-    connection: &Connection,
-    topics: &[String],
-) -> Result<BTreeSet<String>, String> {
-    let topics = Vec::from_iter(topics.iter().map(String::as_str));
-    let mut refused = BTreeSet::new();
-    for ((resource_type, name), access) in of_topics_and_cluster(connection, &topics).await? {
-        match access {
-            Access::Unknown(reason) if resource_type == ResourceType::Topic => return Err(reason),
-            Access::Operations { bits, exists: true } if bits & Operation::Write.bit() == 0 => {
-                refused.insert(name);
-            }
-            _ => {}
-        }
-    }
-    Ok(refused)
 }
 
 /// The principal's access to the cluster and to each resource of `needs`.
@@ -107,22 +82,7 @@ async fn probe(connection: &Connection, name: &str) -> ((ResourceType, String), 
 }
 
 async fn of_topics_and_cluster(connection: &Connection, topics: &[&str]) -> Result<Answers, String> {
-    let version =
-        connection.version_of::<MetadataRequest>().map_err(|error| error.to_string())?.min(LAST_VERSION);
-    if version < FIRST_VERSION {
-        return Err(TOO_OLD.to_owned());
-    }
-    let named = |name: &&str| MetadataRequestTopic {
-        name: Some((*name).to_owned()),
-        ..MetadataRequestTopic::default()
-    };
-    let request = MetadataRequest {
-        topics: Some(topics.iter().map(named).collect()),
-        allow_auto_topic_creation: false,
-        include_cluster_authorized_operations: true,
-        include_topic_authorized_operations: true,
-    };
-    let response = connection.call_at(&request, version).await.map_err(|error| error.to_string())?;
+    let response = authorized_operations(connection, topics).await?;
     let access = |bits: i32, exists| match bits {
         NOT_REPORTED => Access::Unknown(TOO_OLD.to_owned()),
         0 => Access::Hidden,

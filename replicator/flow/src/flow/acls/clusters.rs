@@ -10,6 +10,7 @@ use strait_replicator_core::copy::Side;
 use strait_replicator_core::state_record::{Key, Value};
 
 use super::{AclTask, SyncError};
+use crate::denials::denials_in;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::Isolation;
 
@@ -89,16 +90,18 @@ impl AclTask {
             let caught_up = self.source_state.catch_up(&mut self.source_view, Isolation::OutsideTransactions);
             caught_up.await.map_err(SyncError::SourceState)?;
         }
-        let made = self.source_view.state.iter().filter_map(|(key, value)| match (key, value) {
-            // The DENY with which a move has closed the source would keep clients out of the target too, so it counts as the target's own.
-            (Key::Acl { acl, source_cluster_id, .. }, _)
-                if source_cluster_id.is_empty() && acl.permission == Permission::Deny =>
+        // The DENY with which Strait has closed the source would keep clients out of the target too, so it counts as the target's own,
+        // unless a user has created an equal one.
+        let (state, target_id) = (&self.source_view.state, &self.context.rules.target_cluster_id);
+        let closing = denials_in(state).map(|(_, acl)| (acl.clone(), target_id.clone()));
+        let others = state.iter().filter_map(|record| match record {
+            (Key::Acl { acl, source_cluster_id, .. }, Value::Acl(origin))
+                if !source_cluster_id.is_empty() || acl.permission == Permission::Allow =>
             {
-                Some((acl.clone(), self.context.rules.target_cluster_id.clone()))
+                Some((acl.clone(), origin.cluster_id.clone()))
             }
-            (Key::Acl { acl, .. }, Value::Acl(origin)) => Some((acl.clone(), origin.cluster_id.clone())),
             _ => None,
         });
-        Ok(made.collect())
+        Ok(closing.chain(others).collect())
     }
 }

@@ -31,7 +31,8 @@ use super::emptied_source::is_source_emptied;
 use super::ownership::Lease;
 use super::sync_error::{SyncError, must_own};
 use crate::configuration::{self, Flow};
-use crate::state_topic::{StateTopic, StateView};
+use crate::denials::denials_in;
+use crate::state_topic::{Isolation, StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
 
 pub use clusters::{as_request as acl_as_request, lacks_authorizer, listed_acls, subnet_support, topic_acls};
@@ -87,6 +88,8 @@ pub(super) struct AclTask {
     /// What flows left at the source; read when there is something to make.
     source_state: StateTopic,
     source_view: StateView,
+    /// Read only while the target has a DENY of the source that the flow has not created.
+    target_view: StateView,
     /// With the time of the test.
     own_access: Option<(Instant, OwnAccess)>,
     created: u64,
@@ -99,7 +102,17 @@ impl AclTask {
     pub(super) fn new(context: AclContext) -> Self {
         let (source_state, source_view) =
             (StateTopic::of(context.source.clone()), StateView::without_positions());
-        Self { context, source_state, source_view, own_access: None, created: 0, removed: 0, said: None }
+        let target_view = StateView::without_positions();
+        Self {
+            context,
+            source_state,
+            source_view,
+            target_view,
+            own_access: None,
+            created: 0,
+            removed: 0,
+            said: None,
+        }
     }
 
     /// Compares the rules of both sides and brings the target's in line, forever.
@@ -179,10 +192,11 @@ impl AclTask {
             })
         };
         let mut planned = plan(&BTreeMap::new(), &self.context);
-        if !planned.create.is_empty() {
+        if !planned.create.is_empty() || !planned.denials_of_others(&self.context.made).is_empty() {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context);
         }
+        self.adopt_closing_denials(&mut planned).await?;
         // A removal could leave a copy without any ACL, so it waits until the planner has named the copies.
         planned.remove.retain(|acl| listed_copies.is_some() && !self.is_of_moved_topic(acl));
         self.check_removals(&planned).await?;
@@ -203,6 +217,22 @@ impl AclTask {
         }
         refused.extend(self.apply(&planned).await?);
         Ok((planned, refused))
+    }
+
+    /// A user's DENY can equal one with which Strait has closed the copy. It is recorded as copied, so that no move removes it.
+    async fn adopt_closing_denials(&mut self, plan: &mut AclPlan) -> Result<(), SyncError> {
+        let AclContext { state, made, rules, .. } = &self.context;
+        let mut equal = plan.denials_of_others(made);
+        if !equal.is_empty() {
+            state.catch_up(&mut self.target_view, Isolation::OutsideTransactions).await?;
+            for (_, closing) in denials_in(&self.target_view.state) {
+                if let Some(topics) = equal.remove(closing) {
+                    let origin = AclOrigin { cluster_id: rules.source_cluster_id.clone(), topics };
+                    plan.create.insert(closing.clone(), origin);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The clients of such a topic work at the target, so the source no longer decides what they may do.

@@ -60,6 +60,11 @@ impl Planner {
         });
         let at_once = (self.last_created * GROWTH).clamp(TOPICS_AT_ONCE.0, TOPICS_AT_ONCE.1);
         let mut wanted: BTreeMap<String, TopicTrial> = wanted.take(at_once).collect();
+        if !wanted.is_empty() {
+            for topic in self.close_new_copies(listing, |remote| wanted.contains_key(remote)).await {
+                wanted.remove(&topic);
+            }
+        }
         let mut created = Vec::new();
         for _ in 0..MOST_ROUNDS {
             for validate_only in [false, true] {

@@ -2,6 +2,8 @@
 
 // Which remote topics have their ACLs.
 mod admissions;
+// New remote topics deny applications their writes.
+mod closing;
 // Changes of remote topics' settings.
 mod config_changes;
 // Remote topics whose log cleaner is to remove fillers soon.
@@ -130,8 +132,9 @@ pub(super) struct PlannerContext {
     pub(super) shard: Shard,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
-    /// How Strait logs in to the source.
+    /// How Strait logs in to each cluster.
     pub(super) source_login: configuration::Cluster,
+    pub(super) target_login: configuration::Cluster,
     pub(super) source_cluster_id: String,
     pub(super) target_cluster_id: String,
     /// Source and target are the same.

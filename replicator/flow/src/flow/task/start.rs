@@ -209,6 +209,7 @@ impl Shared {
             source,
             target,
             source_login: self.context.source.clone(),
+            target_login: self.context.target.clone(),
             copies: self.copies.clone(),
             source_cluster_id,
             target_cluster_id,

@@ -11,11 +11,11 @@ use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::denials::created_for;
 use strait_replicator_flow::flow::acl_as_request;
 use tokio::time::timeout;
 
 use super::FailoverOperations;
-use super::created_acls::created_for;
 use super::grants::read_acls;
 use super::outcome::NotDone;
 use super::progress::Leg;

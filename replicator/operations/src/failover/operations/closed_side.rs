@@ -13,13 +13,12 @@ use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::denials::deny_others;
 use tokio::time::{Instant, timeout};
 use tracing::info;
 
 use super::FailoverOperations;
-use super::created_acls::CreatedAcls;
 use super::grants::read_acls;
-use super::lock_out::deny_others;
 use super::outcome::NotDone;
 use super::steps::Steps;
 use crate::failover::cluster_acls::likely_own_principal;
@@ -123,15 +122,13 @@ impl ClosedSide<'_> {
 
     async fn close_new_topics(&self, flow: &Flow, known: &BTreeSet<TopicAcl>) -> Result<(), NotDone> {
         let (steps, alias) = (&self.steps, &flow.source);
-        let source = steps.cluster(Side::Source).await?;
-
         let topics = steps.topics_with_absent(Side::Source, &permissions::writable_names(known)).await?;
         let own = Vec::from_iter(likely_own_principal(&steps.context.control.configuration(), alias).await);
         let mut missing = &permissions::close(known, &topics, &own).deny - known;
         if missing.is_empty() {
             return Ok(());
         }
-        let mut made = CreatedAcls::open(steps, Side::Source).await?;
+        let mut made = steps.created_acls(Side::Source, &[]).await?;
         // Whoever has opened a topic that Strait had closed has done so on purpose.
         let denials = made.all().iter().filter(|acl| acl.permission == Permission::Deny);
         let closed = BTreeSet::from_iter(denials.map(|acl| &acl.topics.name));
@@ -139,7 +136,7 @@ impl ClosedSide<'_> {
         if missing.is_empty() || self.fresh_placement(flow).await?.as_ref() != Some(&self.placement) {
             return Ok(());
         }
-        let note = deny_others(&source, alias, &mut made, &missing).await?;
+        let note = deny_others(&mut made, &missing, true).await?;
         // Another daemon may have opened the source meanwhile. If that is not known, the next look closes these topics again.
         let away = self
             .fresh_placement(flow)

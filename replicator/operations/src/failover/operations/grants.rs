@@ -18,7 +18,6 @@ use strait_replicator_flow::configuration::{Flow, Rename};
 use strait_replicator_flow::flow::{acl_as_request, subnet_support};
 use tokio::time::{Instant, timeout};
 
-use super::created_acls::CreatedAcls;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
@@ -197,7 +196,7 @@ impl Steps {
     /// The ACLs of the source without the changes by which this operation has closed it.
     async fn acls_before_closing(&self, leg: &Leg) -> Result<Option<ClusterAcls>, NotDone> {
         let Some(mut acls) = source_acls(leg).await? else { return Ok(None) };
-        CreatedAcls::open(self, Side::Source).await?.remove_denials_from(&mut acls.of_topics);
+        self.created_acls(Side::Source, &[]).await?.remove_denials_from(&mut acls.of_topics);
         acls.of_topics.extend(self.revoked()?);
         Ok(Some(acls))
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use strait_replicator_flow::denials::AclError;
 use strait_replicator_flow::state_topic::DamagedDocument;
 
 pub(super) use strait_failover::readiness::counted;
@@ -58,6 +59,12 @@ impl NotDone {
 
     pub(super) fn at(self, progress: i64) -> Self {
         Self { progress, ..self }
+    }
+}
+
+impl From<AclError> for NotDone {
+    fn from(error: AclError) -> Self {
+        Self { is_lasting: error.refusal.is_some_and(|code| code.is_authorization()), ..Self::not_yet(error) }
     }
 }
 

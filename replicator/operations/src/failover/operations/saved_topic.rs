@@ -11,14 +11,14 @@ use strait_failover::permissions::FirstAcls;
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::Permission;
 use strait_replicator_flow::create_topic::{Wishes, create_missing_topic};
+use strait_replicator_flow::denials::{await_everywhere, create_acls};
 use strait_replicator_flow::flow::acl_as_request;
 use strait_wire::batch::{Header, Record};
 use strait_wire::error_code::ErrorClass;
 
-use super::created_acls::create_acls;
 use super::grants::read_acls;
-use super::lock_out::{await_everywhere, keep_access};
 use super::outcome::NotDone;
+use super::own_access::keep_access;
 use super::producer::{await_topic, partitions_of};
 use super::progress::Leg;
 use super::steps::Steps;

@@ -5,13 +5,13 @@ use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{self, ClusterAcls, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::Permission;
+use strait_replicator_flow::denials::{await_everywhere, create_acls, delete_acls, deny_others};
 use strait_replicator_flow::flow::acl_as_request;
 
 use super::acl_changes;
-use super::created_acls::{CreatedAcls, create_acls, delete_acls};
 use super::grants::{Needs, read_acls};
-use super::lock_out::{await_everywhere, deny_others, keep_access};
 use super::outcome::{Done, NotDone, Tried, changed};
+use super::own_access::keep_access;
 use super::producer_ids;
 use super::steps::Steps;
 use crate::failover::cluster_acls::{self, likely_own_principal, open_to_iam};
@@ -33,7 +33,7 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
             still_open: Some(format!("{alias} has no authorizer that Strait can use")),
         });
     };
-    let mut made = CreatedAcls::open(steps, side).await?;
+    let mut made = steps.created_acls(side, &[]).await?;
     let granted = Vec::from_iter(
         made.all().iter().filter(|acl| acl.permission == Permission::Allow && known.contains(acl)),
     );
@@ -49,7 +49,7 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     // An earlier attempt may have been made before `principal` was set.
     made.delete(|acl| own.contains(&acl.principal)).await?;
     let missing = closing.deny.difference(&known).cloned().collect();
-    if let Some(note) = deny_others(&steps.cluster(side).await?, alias, &mut made, &missing).await? {
+    if let Some(note) = deny_others(&mut made, &missing, true).await? {
         findings.note(note);
     }
     findings.denied_acls = made.all().len();
@@ -76,9 +76,9 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     let Some(mut present) = read_acls(&cluster, alias).await? else {
         return changed(format!("{alias} has no authorizer that Strait can use, so no ACL was changed"));
     };
-    let mut made = CreatedAcls::open(steps, side).await?;
-    made.remove_denials_from(&mut present.of_topics);
     let topics = steps.topics_at(side).await?;
+    let mut made = steps.created_acls(side, if moves_clients { &topics } else { &[] }).await?;
+    made.remove_denials_from(&mut present.of_topics);
     let is_failover = moves_clients && steps.asked.kind == OperationKind::Failover;
     if is_failover && write_permissions.is_empty() && lacks_writers(&present, &topics) {
         findings.note(format!(
@@ -163,5 +163,5 @@ async fn restrict(cluster: &Cluster, alias: &str, changes: &Reconciliation) -> R
     let denied = changes.create.iter().filter(|acl| acl.permission == Permission::Deny);
     let denied = Vec::from_iter(denied.map(acl_as_request));
     create_acls(cluster, alias, &denied).await?;
-    delete_acls(cluster, alias, &Vec::from_iter(changes.delete.iter().map(acl_as_request))).await
+    Ok(delete_acls(cluster, alias, &Vec::from_iter(changes.delete.iter().map(acl_as_request))).await?)
 }

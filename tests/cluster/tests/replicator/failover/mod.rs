@@ -6,6 +6,8 @@ mod applications;
 mod approvals;
 // Records that a failover has left unsent.
 mod aside;
+// Copies that refuse the writes of applications.
+mod closed_copies;
 // Loss and replay of reports, counted again.
 mod counts;
 // Records and groups that were deleted at the active side.

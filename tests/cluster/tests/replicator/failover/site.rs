@@ -22,7 +22,7 @@ pub(super) const READ: i8 = 3;
 pub(super) const WRITE: i8 = 4;
 const LITERAL: i8 = 3;
 const PREFIXED: i8 = 4;
-const DENY: i8 = 2;
+pub(super) const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 
 const QUICK_GROUPS: &str = "group.initial.rebalance.delay.ms=0";
