@@ -140,12 +140,10 @@ impl HealthSource {
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
             .collect();
         for open in self.control.wanted(&status.id).blocked_by.iter().filter(|_| !flow.paused) {
-            // No user has paused such a topic, and none can resume it.
-            facts
-                .topics
-                .get_mut(&open.remote_topic)
-                .into_iter()
-                .for_each(|topic| topic.troubled_partitions.clear());
+            // No user has paused such a partition, and none can resume it.
+            facts.topics.get_mut(&open.remote_topic).into_iter().for_each(|topic| {
+                topic.troubled_partitions.retain(|(partition, ..)| *partition != open.partition)
+            });
             let reason =
                 BlockingTransaction::describe(std::slice::from_ref(open), &flow.target).unwrap_or_default();
             facts.uncopied_topics.push((

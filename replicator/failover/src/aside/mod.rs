@@ -154,7 +154,7 @@ impl AsideRange {
 }
 
 /// A transaction that an application has left open at the standby. Nobody can read the records behind it, and its marker will take an
-/// offset, so nothing is copied back into its topic until it ends.
+/// offset, so nothing is copied back into its partition until it ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockingTransaction {
     pub topic: String,

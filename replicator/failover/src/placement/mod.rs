@@ -85,7 +85,7 @@ pub struct Site {
     pub has_unsent: bool,
     /// How many these are, once they were counted.
     pub unsent_records: Option<u64>,
-    /// Nothing is copied into the topics of these open transactions.
+    /// Nothing is copied into the partitions of these open transactions.
     pub blocked_by: Vec<BlockingTransaction>,
     /// Nobody has compared its logs with those of the other cluster since a failover.
     pub(crate) is_unexamined: bool,

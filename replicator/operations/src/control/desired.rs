@@ -192,11 +192,12 @@ fn is_unchecked(placement: &Placement) -> bool {
 pub(super) fn obey(flow: &mut Flow, wanted: &Wanted) {
     flow.paused |= wanted.is_held;
     wanted.exclude(&mut flow.topics_exclude);
-    flow.paused_topics.extend(blocked_topics(wanted));
+    flow.paused_topics.extend(blocked_partitions(wanted));
 }
 
-pub(super) fn blocked_topics(wanted: &Wanted) -> BTreeSet<String> {
-    wanted.blocked_by.iter().map(|open| open.remote_topic.clone()).collect()
+/// In the form of `paused_topics`.
+pub(super) fn blocked_partitions(wanted: &Wanted) -> BTreeSet<String> {
+    wanted.blocked_by.iter().map(|open| format!("{}:{}", open.remote_topic, open.partition)).collect()
 }
 
 /// One flow with what was changed of it; none where it was deleted. A daemon may start with a file that rules out an earlier change.

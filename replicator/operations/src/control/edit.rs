@@ -16,7 +16,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, problem};
 use tokio::task::spawn_blocking;
 use tracing::info;
 
-use super::desired::{DesiredFlow, Settings, blocked_topics, obey};
+use super::desired::{DesiredFlow, Settings, blocked_partitions, obey};
 use super::pause_end::{PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
@@ -142,7 +142,7 @@ impl Control {
         // A pause of the user must not take over those with which a move waits for a transaction.
         let mut edited = before.clone();
         if let Some(Flow { paused_topics, .. }) = &mut edited {
-            paused_topics.truncate(paused_topics.len().saturating_sub(blocked_topics(&placed).len()));
+            paused_topics.truncate(paused_topics.len().saturating_sub(blocked_partitions(&placed).len()));
         }
         let (records, mut after) = self.prepare((&target, id), edit.clone(), edited, how).await?;
         after.iter_mut().for_each(|after| obey(after, &placed));

@@ -307,7 +307,7 @@ fn note_reverse(
 }
 
 fn is_blocked(gaps: &[String]) -> bool {
-    gaps.iter().any(|gap| gap.starts_with("some topics are not copied back yet"))
+    gaps.iter().any(|gap| gap.starts_with("some partitions are not copied back yet"))
 }
 
 fn named(flow: Pair, loss: &Loss) -> Named {

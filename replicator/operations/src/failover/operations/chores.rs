@@ -170,7 +170,7 @@ impl FailoverOperations {
         Ok(())
     }
 
-    /// Whether all the transactions are still open that keep topics from being copied back to the flow's source.
+    /// Whether all the transactions are still open that keep partitions from being copied back to the flow's source.
     async fn is_still_blocked(&self, flow: &Flow, placement: &Placement) -> bool {
         let blocked_by = &placement.site(&flow.source).blocked_by;
         if blocked_by.is_empty() || !self.is_copied_back(flow) {
