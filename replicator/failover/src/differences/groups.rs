@@ -95,12 +95,12 @@ fn of_group(
             "unless the group has really consumed at the target, reset its offsets there with `strait tools group reset`".to_owned(),
         ),
         GroupState::OtherProtocol => (
-            State::Warning,
+            State::Blocking,
             format!("group {id} is not a consumer group at the target{because}"),
             "rename one of the two groups, or add the group to groups_exclude".to_owned(),
         ),
         GroupState::NotSynced => (
-            State::Warning,
+            State::Blocking,
             format!("offsets of group {id} are not committed at the target{because}"),
             format!(
                 "for a sink connector, remove `connect-.*` from groups_exclude of {flow}; for a share group, set its offsets \

@@ -61,7 +61,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
     ("partitions/orders", Blocking, false, "1 partition at west", |facts| {
         (source(facts).partitions, facts.source.outage) = (3, Some(outage(false)));
     }),
-    ("partitions/orders", Warning, true, "another partition", |facts| source(facts).partitions = 0),
+    ("partitions/orders", Blocking, true, "another partition", |facts| source(facts).partitions = 0),
     ("replicas/orders", Warning, true, "3 replicas at west, but orders has 5 at east", |facts| source(facts).replicas = 5),
     ("config/orders/retention.ms", BlocksMove, false, "east.orders has retention.ms=9 at west, but orders has retention.ms=-1 at east", |facts| {
         configure(facts, "retention.ms", ["-1", "9"], ConfigOrigin::Default);

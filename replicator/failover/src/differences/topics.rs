@@ -95,7 +95,7 @@ fn partitions(
         let found = format!(
             "{found}, so after a move producers send a key to another partition than its earlier records"
         );
-        difference(State::Warning, found)
+        difference(State::Blocking, found)
             .with_fix("if the order of a key's records matters, run `strait repair recopy`, which creates the remote topic again")
             .with_values(Some(at_active), Some(at_standby))
     } else if is_followed {

@@ -307,7 +307,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 remote(facts).partitions[0].replicas = 2;
             },
         ),
-        (Check::RemoteTopics, Warning, "send a key to another partition", "recopy", |facts| {
+        (Check::RemoteTopics, Failure, "send a key to another partition", "recopy", |facts| {
             let partitions = &mut remote(facts).partitions;
             partitions.push(TargetPartition { partition: 1, ..partitions[0] });
         }),
@@ -416,7 +416,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Groups, Warning, "another instance syncs the groups", "first shard", |facts| {
             (facts.is_synced_elsewhere, facts.groups.synced_at_ms) = (true, NOW_MS - DAY_MS);
         }),
-        (Check::Groups, Warning, "billing are not committed", "remove `connect-.*`", |facts| {
+        (Check::Groups, Failure, "billing are not committed", "remove `connect-.*`", |facts| {
             facts.groups.groups = vec![group(GroupState::NotSynced)];
         }),
         (

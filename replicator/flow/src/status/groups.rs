@@ -123,6 +123,11 @@ impl GroupSnapshot {
         )
     }
 
+    /// False for a group that no sync has met yet, as while a move suspends the sync.
+    pub fn is_judged(&self, id: &str) -> bool {
+        self.outcomes.contains_key(id) || self.untranslated.contains_key(id)
+    }
+
     pub fn statuses(&self) -> impl Iterator<Item = GroupStatus> {
         let untranslated = self.untranslated.keys().filter_map(|id| self.untranslated_status(id));
         self.groups.iter().map(|group| self.status(group)).chain(untranslated)

@@ -113,7 +113,7 @@ fn groups_are_synced_whatever_their_id_and_excluded_sink_connectors_are_listed()
     strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &as_in_mirror_maker).expect("changed");
     let listed = wait_group(&mut strait, "connect-archive", "not_synced");
     assert!(!listed.to_string().contains("connect-local"), "it reads no copied topic: {listed}");
-    wait_check(&mut strait, "groups", "warning", &["connect-archive", "remove `connect-.*`"]);
+    wait_check(&mut strait, "groups", "failure", &["connect-archive", "remove `connect-.*`"]);
 }
 
 #[test]
@@ -271,5 +271,5 @@ fn share_groups_and_acls_with_subnets_are_named() {
         ["--bootstrap-server", &address, "--topic", "orders", "--group", "queue", "--timeout-ms", "5000"];
     east.tool("org.apache.kafka.tools.consumer.ConsoleShareConsumer", &arguments).expect("a share consumer");
     wait_group(&mut strait, "queue", "not_synced");
-    wait_check(&mut strait, "groups", "warning", &["queue", "share group"]);
+    wait_check(&mut strait, "groups", "failure", &["queue", "share group"]);
 }

@@ -158,18 +158,22 @@ pub(super) fn groups_facts(
     rates: &mut Rates,
 ) -> GroupsFacts {
     rates.see_groups(status);
-    let groups =
-        status.groups.reasons().filter(|_| !status.is_synced_elsewhere).map(|(id, state, reason)| {
-            let read_per_second = rates.read_per_second.get(id).copied();
-            let lacks_offsets = status.groups.outcomes.get(id).is_none_or(|outcome| outcome.lacks_offsets);
-            GroupFacts { id: id.to_owned(), state, reason: reason.to_owned(), lacks_offsets, read_per_second }
-        });
+    let (waiting, known): (Vec<_>, Vec<_>) = status
+        .groups
+        .reasons()
+        .filter(|_| !status.is_synced_elsewhere)
+        .partition(|(id, ..)| flow.sync_groups && !status.groups.is_judged(id));
+    let groups = known.into_iter().map(|(id, state, reason)| {
+        let read_per_second = rates.read_per_second.get(id).copied();
+        let lacks_offsets = status.groups.outcomes.get(id).is_none_or(|outcome| outcome.lacks_offsets);
+        GroupFacts { id: id.to_owned(), state, reason: reason.to_owned(), lacks_offsets, read_per_second }
+    });
     GroupsFacts {
         groups: groups.collect(),
         changelogs,
         error: status.groups_error().map(str::to_owned),
         is_synced: flow.sync_groups,
-        awaits_sync: status.awaits_group_sync(),
+        awaits_sync: status.awaits_group_sync() || !waiting.is_empty(),
         synced_at_ms: status.groups.at_ms,
         interval_ms: i64::try_from(status.groups.interval_ms(flow.group_interval_ms)).unwrap_or(i64::MAX / 8),
     }
