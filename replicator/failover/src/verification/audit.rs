@@ -37,10 +37,12 @@ pub struct Look {
     /// If the partition's latest loss is a retention gap, the flow has seen the source's log start here. Otherwise 0.
     pub gap_end: i64,
     pub target_log: Range<i64>,
+    /// The flow has left out the records from before its first start, as with `initial_offset = "latest"`.
+    pub omits_history: bool,
 }
 
 /// What the target must not delete before the source does. That is whatever it held at the first look, whoever had written it there, and all
-/// later copies. Applications may rightly have deleted earlier records while that cluster was the active one.
+/// later copies. After a move it is the whole log, because nobody has watched the target while the flow rested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deletions {
     /// The deletion of the target's offsets below this one has been examined.
@@ -62,6 +64,9 @@ impl Deletions {
                 copied_from: begin.source,
                 oldest_ms: (begin.target <= start).then_some(Self::NO_RECORD),
             },
+            _ if !look.omits_history => {
+                Self { examined_until: 0, copied_from: 0, oldest_ms: Some(Self::NO_RECORD) }
+            }
             _ => Self { examined_until: start, copied_from: look.position.source, oldest_ms: None },
         }
     }
@@ -535,7 +540,7 @@ mod tests {
             ("records below the map", (0, 0), false, (300, 0), true),
             ("those before the first look", (300, 0), false, (300, 0), false),
             ("own copies before the first look", (401, 0), false, (401, 0), true),
-            ("what applications have deleted at the active side", (0, 0), true, (900, 1), false),
+            ("while the flow has rested", (0, 0), true, (900, 1), true),
             ("the same during a move of other topics", (0, 0), false, (900, 1), true),
             ("records from before a move", (0, 1), true, (300, 1), true),
         ] {
@@ -546,6 +551,8 @@ mod tests {
             audit.follow(&next);
             assert_eq!(audit.has_new_deletions(&next), is_new, "{case}");
         }
+        let without_history = Look { omits_history: true, ..starting(900, 1) };
+        assert!(!PartitionAudit::new(&without_history).has_new_deletions(&without_history));
     }
 
     #[test]

@@ -7,14 +7,16 @@ use strait_client::{ClientError, Cluster, IsolationLevel, ListOffsetsAt};
 use strait_failover::Offsets;
 use strait_failover::verification::{Compaction, Look, OffsetPair};
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::{Flow, Start};
 use strait_replicator_flow::status::PartitionStatus;
+use strait_wire::ids::Uuid;
 
 use super::shared::place_of;
 
 /// A look at each partition for which both clusters answer.
 pub(super) async fn look<'a>(
     (source, target): &(Cluster, Cluster),
-    partitions: &[&'a PartitionStatus],
+    (flow, partitions): (&Flow, &[&'a PartitionStatus]),
     (era, moved_at_ms): (i64, i64),
     gap_ends: Offsets,
 ) -> Result<Vec<(&'a PartitionStatus, Look)>, ClientError> {
@@ -31,10 +33,9 @@ pub(super) async fn look<'a>(
     // Afterwards, because a flow that follows deletions makes them at the target only after the source has.
     let source_starts = list(source, &own, ListOffsetsAt::Earliest).await?;
     let looks = partitions.iter().filter_map(|&one| {
-        let (id, remote) =
-            (u128::from_be_bytes(at_target.topics.get(&one.remote_topic)?.id.0), remote_of(one));
+        let remote = remote_of(one);
         let look = Look {
-            remote_topic_id: (id ^ id >> 64) as u64,
+            remote_topic_id: short_id(at_target.topics.get(&one.remote_topic)?.id),
             era,
             moved_at_ms,
             at_ms: unix_ms(),
@@ -48,10 +49,17 @@ pub(super) async fn look<'a>(
             source_start: *source_starts.get(&place_of(one))?,
             gap_end: gap_ends.get(&place_of(one)).copied().unwrap_or(0),
             target_log: *target_starts.get(&remote)?..*target_ends.get(&remote)?,
+            omits_history: flow.start_of(&one.topic) != Start::Earliest,
         };
         Some((one, look))
     });
     Ok(looks.collect())
+}
+
+/// The form in which progress and findings keep the id of a remote topic.
+pub(super) fn short_id(topic_id: Uuid) -> u64 {
+    let id = u128::from_be_bytes(topic_id.0);
+    (id ^ id >> 64) as u64
 }
 
 fn topics_of(places: &[(String, i32)]) -> Vec<String> {

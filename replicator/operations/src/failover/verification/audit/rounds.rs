@@ -183,8 +183,13 @@ impl Auditor {
         if partitions.is_empty() {
             return self.place_groups(&clusters.1, &moves);
         }
-        let looks =
-            bounds::look(&clusters, &partitions, (moves.era, moves.moved_at_ms), shared.gap_ends()).await?;
+        let looks = bounds::look(
+            &clusters,
+            (&self.flow, &partitions),
+            (moves.era, moves.moved_at_ms),
+            shared.gap_ends(),
+        )
+        .await?;
         let has_new = looks.iter().any(|(one, _)| !shared.state().partitions.contains_key(&place_of(one)));
         let mut stored = if has_new { self.stored_progress() } else { BTreeMap::new() };
         let (with_findings, mut all, mut gaps) = (shared.losses.findings(&shared.id), Vec::new(), Vec::new());
