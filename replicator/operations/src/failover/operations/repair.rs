@@ -36,6 +36,8 @@ struct Comparison {
     damages: Vec<(Place, Damage)>,
     /// The first and last offset of the records whose copies the target had lost instead.
     lost_at_target: Vec<(Place, i64, i64)>,
+    /// The intact partitions of topics that were created again since the flow last saw them, each with the end of its old copy.
+    recreated: Offsets,
 }
 
 impl Steps {
@@ -72,11 +74,14 @@ impl Steps {
             return Ok(Some(repair));
         }
         let logs = &ComparedLogs::open(self, leg, &ends).await?;
-        let Comparison { is_rebuilt, damages, lost_at_target } =
+        let Comparison { is_rebuilt, damages, lost_at_target, recreated } =
             self.compare_source(leg, logs, &ends).await?;
         if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
             findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
         }
+        let recreated =
+            recreated.into_iter().map(|(place, copied_until)| (place, copied_until, -1)).collect();
+        leg.report_losses(&self.context, StateName::Recreated, recreated).await?;
         if is_rebuilt && self.context.control.wanted(&self.id).at_target != TopicSet::ALL {
             deleted_topics::check_staying_topics_exist(self, leg).await?;
         }
@@ -90,8 +95,22 @@ impl Steps {
             // The topics of a cluster that has lost its data looked deleted.
             deleted_topics::store(self, &leg.flow.reversed(), &Leftovers::default()).await?;
         }
+        if self.is_two_way().await? {
+            // No flow takes these records back, so the ledger names them, as it does if a running flow finds its source shorter.
+            let copied = leg.stored_as(|position| position.source_offset).await?;
+            let lost = repair.places().filter_map(|(place, damage)| {
+                let until = *copied.get(&place).filter(|until| **until > damage.lost_from)?;
+                Some((place, damage.lost_from, until - 1))
+            });
+            leg.report_losses(&self.context, StateName::Truncated, lost.collect()).await?;
+        }
         self.store(REPAIR, &repair).await?;
         Ok(Some(repair))
+    }
+
+    /// Whether each flow of the pair writes to copies of its own.
+    pub(super) async fn is_two_way(&self) -> Result<bool, NotDone> {
+        Ok(self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay)
     }
 
     /// Whether the source still has everything that was copied from it. This stores nothing.
@@ -143,7 +162,8 @@ impl Steps {
         };
         let leftovers = self.context.leftovers(&leg.flow.reversed())?;
         let back = self.leg(Direction::Back).await?;
-        let has_copies = back.stored().await?.iter().any(|((topic, partition), at)| {
+        let returned = back.stored().await?;
+        let has_copies = returned.iter().any(|((topic, partition), at)| {
             let end = ends.get(&(back.remote_topic(topic), *partition));
             at.lost_at_target().is_none() && end.is_some_and(|end| (1..=*end).contains(&at.target_offset))
         });
@@ -160,6 +180,20 @@ impl Steps {
         let is_rebuilt = source.is_rebuilt();
         let vanished = &deleted_topics::vanished_around_failover(self, leg, &at_target, &leftovers).await?;
         let recreated = &self.recreated_topics().await?;
+        let reported = deleted_topics::recreated_partitions(leg).await?;
+        let renewed = positions.iter().filter(|(place @ (topic, partition), at)| {
+            let remote = (leg.remote_topic(topic), *partition);
+            // A recopy of the way back also gives the source a new topic.
+            let is_recopy = returned
+                .get(&remote)
+                .is_some_and(|back| back.target_offset <= ends.get(place).copied().unwrap_or(0));
+            !is_rebuilt
+                && !is_intact(place, at)
+                && ends.contains_key(place)
+                && at.source_offset > 0
+                && !(is_recopy || reported.contains(place) || recreated.contains(&remote.0))
+        });
+        let mut renewed = Offsets::from_iter(renewed.map(|(place, at)| (place.clone(), at.source_offset)));
         let (positions, mut found) = (Vec::from_iter(positions), Vec::new());
         for some in positions.chunks(ReadAhead::PARTITIONS) {
             let beyond = &if is_rebuilt { Offsets::new() } else { logs.read_ahead(some).await };
@@ -182,6 +216,7 @@ impl Steps {
         }
         let (mut damages, mut lost_at_target) = (Vec::new(), Vec::new());
         for (place, finding, position) in found.into_iter().flatten() {
+            renewed.remove(&place);
             match finding {
                 Finding::Intact => {}
                 Finding::Damaged(damage) => damages.push((place, damage)),
@@ -195,7 +230,7 @@ impl Steps {
                 }
             }
         }
-        Ok(Comparison { is_rebuilt, damages, lost_at_target })
+        Ok(Comparison { is_rebuilt, damages, lost_at_target, recreated: renewed })
     }
 
     /// Enters the records into the ledger of the opposite flow that its refill will pass.
@@ -273,7 +308,8 @@ impl Steps {
             .flows
             .iter()
             .any(|other| other.target == leg.flow.source && other.source != leg.flow.target);
-        let is_hub = has_third_flow && self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay;
+        let is_two_way = self.is_two_way().await?;
+        let is_hub = has_third_flow && is_two_way;
         let at_target =
             leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
         let (mut positions, mut written) = (Vec::new(), Vec::new());
@@ -323,8 +359,9 @@ impl Steps {
                 // The ledger would make the flow skip the new records at these offsets.
                 (
                     Key::Loss { source_cluster_id: of, topic, partition, .. },
-                    Value::Loss { last_offset, .. },
+                    Value::Loss { last_offset, reason, .. },
                 ) if *of == source_cluster_id
+                    && !(is_two_way && reason == StateName::Truncated.as_str())
                     && is_moved(topic)
                     && repair
                         .damage(&(topic.clone(), *partition))

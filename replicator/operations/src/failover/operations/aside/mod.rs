@@ -17,7 +17,6 @@ use strait_failover::aside::{Aside, Counted};
 use strait_failover::operation::{OperationKind, Side, Unsent};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
-use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::{Loss, StateName};
 use strait_replicator_flow::configuration::Flow;
 
@@ -72,7 +71,7 @@ pub(super) async fn set_aside(
     let standby = leg.source.metadata().await;
     let active = leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
     // In a two-way pair that renames its topics, nobody else writes to the copies, so the flow simply continues them.
-    let is_two_way = steps.reverse_for(&steps.flow()?).await?.way_back == WayBack::TwoWay;
+    let is_two_way = steps.is_two_way().await?;
     let unsent = BTreeMap::from_iter(
         unsent.iter().filter(|_| !is_two_way).map(|one| ((one.topic.clone(), one.partition), one)),
     );
