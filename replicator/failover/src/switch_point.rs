@@ -29,6 +29,9 @@ pub struct SwitchPoint {
     /// By remote topic and partition: the ends that were before the flow's position, because the target had lost copies.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     short_ends: BTreeMap<String, BTreeMap<i32, i64>>,
+    /// The same for the ends that were behind that position before any jump. Other producers may have written there.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    long_ends: BTreeMap<String, BTreeMap<i32, i64>>,
 }
 
 impl SwitchPoint {
@@ -54,8 +57,10 @@ impl SwitchPoint {
 
     /// Forgets the remote topics that are not `at_target`. Their clients have returned, and the next move may leave them out.
     pub fn retain(&mut self, at_target: &TopicSet, operation: &str) {
-        // The second point of a failover follows its jump, which has hidden the short ends.
-        self.short_ends.retain(|topic, _| at_target.contains(topic) || self.operation == operation);
+        // The second point of a failover follows its jump, which has hidden the short and the long ends.
+        for ends in [&mut self.short_ends, &mut self.long_ends] {
+            ends.retain(|topic, _| at_target.contains(topic) || self.operation == operation);
+        }
         self.ends.retain(|topic, _| at_target.contains(topic));
         self.topic_ids.retain(|topic, _| at_target.contains(topic));
     }
@@ -71,6 +76,20 @@ impl SwitchPoint {
             }
         }
         lacking
+    }
+
+    /// Notes the `ends` that lie behind the flow's copies. An offset that has jumped says nothing.
+    pub fn note_long_ends(&mut self, ends: &Offsets, copied_until: &Offsets, operation: &str) {
+        let has_jumped = self.is_before_jump && self.operation == operation;
+        for (place, end) in
+            ends.iter().filter(|(place, end)| !has_jumped && copied_until.get(place) < Some(end))
+        {
+            self.long_ends.entry(place.0.clone()).or_default().entry(place.1).or_insert(*end);
+        }
+    }
+
+    pub fn long_end(&self, (topic, partition): &Place) -> Option<i64> {
+        self.long_ends.get(topic)?.get(partition).copied()
     }
 
     /// Where a remote partition ended if it had lost copies.

@@ -11,6 +11,7 @@ use crate::copy::{
     Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, TargetFingerprint,
     Truncation, TruncationKind,
 };
+use crate::offset_map::OffsetMap;
 
 /// The index of each is its code.
 const TRUNCATION_KINDS: [TruncationKind; 4] = [
@@ -54,6 +55,15 @@ pub struct StoredPosition {
 }
 
 impl StoredPosition {
+    /// The newest part of the offset map. One that cannot be read begins at the position.
+    pub fn offset_map(&self) -> OffsetMap {
+        let new = || OffsetMap::new(self.source_offset, self.target_offset);
+        let stored = (!self.map.is_empty()).then(|| OffsetMap::restore(&self.map).ok());
+        let mut map = stored.flatten().unwrap_or_else(new);
+        map.advance(self.source_offset);
+        map
+    }
+
     pub(super) fn write(&self, out: &mut Writer) {
         out.i64(self.generation);
         out.uuid(self.source_topic_id);

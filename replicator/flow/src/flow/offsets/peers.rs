@@ -179,7 +179,7 @@ impl PeerOffsets {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
                 if *flow == self.shard.flow && *source_cluster_id == self.source_cluster_id =>
             {
-                let (name, mut map) = (TopicPartition::new(topic, *partition), map_of(position));
+                let (name, mut map) = (TopicPartition::new(topic, *partition), position.offset_map());
                 map.restore_stored(chunks_of(&known.chunks, &name, position.source_topic_id));
                 Some((name, position, map))
             }
@@ -364,7 +364,7 @@ impl PeerOffsets {
             };
             // Of a topic that was recreated the old one's map says nothing.
             let position = self.position(&known.view.state, name).filter(is_current);
-            let Some((topic_id, mut map)) = position.map(|at| (at.source_topic_id, map_of(at))) else {
+            let Some((topic_id, mut map)) = position.map(|at| (at.source_topic_id, at.offset_map())) else {
                 answers.push(not_copied(offsets));
                 continue;
             };
@@ -452,13 +452,4 @@ fn not_copied(offsets: &[i64]) -> Vec<Answer> {
 fn chunks_of(chunks: &StoredChunks, name: &TopicPartition, topic_id: Uuid) -> Vec<StoredChunk> {
     let of_partition = chunks.get(name).into_iter().flatten();
     of_partition.filter(|(of, _)| *of == topic_id).map(|(_, chunk)| chunk.clone()).collect()
-}
-
-/// The map that was stored with a position; a map that can't be read begins there.
-fn map_of(position: &StoredPosition) -> OffsetMap {
-    let new = || OffsetMap::new(position.source_offset, position.target_offset);
-    let stored = (!position.map.is_empty()).then(|| OffsetMap::restore(&position.map).ok());
-    let mut map = stored.flatten().unwrap_or_else(new);
-    map.advance(position.source_offset);
-    map
 }

@@ -68,8 +68,8 @@ mod lease;
 mod ledger;
 // Whether the logs agree with the positions.
 mod log_checks;
-// Whether closing a side has kept Strait itself out.
-mod lock_out;
+// Strait's own access to what gets its first ACL.
+mod own_access;
 // Partitions that have lost records, or may have.
 mod lost_logs;
 // Groups that have read records which a cluster has lost.
@@ -78,6 +78,8 @@ mod lost_offsets;
 mod moves;
 // The offset maps of both flows.
 mod offset_map;
+// Copies of another replicator behind the positions.
+mod other_copies;
 // How an attempt ended.
 mod outcome;
 // What each action does.
@@ -128,6 +130,8 @@ mod starting;
 mod steps;
 // Which cluster has which offsets of the source.
 mod stretches;
+// Records of other producers in the copies to which clients move.
+mod strays;
 // Where a side was opened.
 mod switch_point;
 // Where flows continue after a move.

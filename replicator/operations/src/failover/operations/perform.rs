@@ -16,6 +16,7 @@ use super::grants::Needs;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::schemas::with_schemas;
 use super::steps::Steps;
+use super::strays::{self, Moment};
 use super::third_cluster::Surroundings;
 use super::{FailoverOperations, acl_changes, producer_ids, unsent, writes};
 
@@ -86,7 +87,11 @@ impl Steps {
             Action::AwaitClients => self.await_clients(left.other(), findings).await,
             Action::AwaitGroups => self.await_groups(left).await,
             Action::SendClientsAway => self.send_clients_away(left).await,
-            Action::Compare => self.compare(direction, findings).await,
+            Action::Compare => {
+                let resting = self.flow_of(direction).await?.reversed().id();
+                findings.note_gaps(strays::unaccepted(&with.verifications.audits.losses, &resting));
+                self.compare(direction, findings).await
+            }
             Action::StopCopy => self.stop_copy(direction).await,
             Action::Feed => Box::pin(self.feed(direction.opposite(), findings)).await,
             Action::Conclude if is_failover => {
@@ -119,7 +124,11 @@ impl Steps {
         Box::pin(self.prepare_deletions(direction, findings)).await?;
         // Closing repeats whatever fails here, and reports the error.
         let prepared = async {
-            tokio::join!(Box::pin(self.prepare_move(findings)), Box::pin(self.read_states(direction)))
+            tokio::join!(
+                Box::pin(self.prepare_move(findings)),
+                Box::pin(self.read_states(direction)),
+                Box::pin(strays::find(self, direction, Moment::BeforeClosing))
+            )
         };
         drop(timeout(self.scale().apply(PREPARATION_LIMIT), prepared).await);
         unchanged("")
@@ -204,6 +213,10 @@ impl Steps {
     async fn drain_for_clients(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let (drained, absent) = tokio::join!(self.drain(direction), Box::pin(self.absent(direction)));
         let drained = drained?;
+        match Box::pin(strays::find(self, direction, Moment::Drained)).await? {
+            Some(found) if !self.asked.options.force => return Err(NotDone::lasting(found)),
+            found => findings.note_gaps(found),
+        }
         deleted_topics::mark_leftovers(self, findings).await?;
         let drained = Box::pin(self.delete(absent?, drained, findings)).await?;
         let side = if direction == Direction::Forward { Side::Source } else { Side::Target };

@@ -64,6 +64,8 @@ pub(super) struct Steps {
     pub(super) expired_starts: Mutex<Offsets>,
     /// Below these offsets, it has found only copies among the erased records at its destination.
     pub(super) only_copies_until: Mutex<Offsets>,
+    /// Below these offsets of the copies, it has found no records of other producers.
+    pub(super) searched_for_strays: Mutex<Offsets>,
     pub(super) roll: Roll,
     pub(super) seating: Seating,
 }
@@ -89,6 +91,7 @@ impl Steps {
             earlier_landings: Mutex::default(),
             expired_starts: Mutex::default(),
             only_copies_until: Mutex::default(),
+            searched_for_strays: Mutex::default(),
             roll: Roll::default(),
             seating: Seating::default(),
         }

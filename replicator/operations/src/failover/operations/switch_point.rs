@@ -135,6 +135,7 @@ impl Steps {
             let until = copied_until.entry(place.clone()).or_default();
             *until = remembered.max(*until);
         }
+        point.note_long_ends(ends, &copied_until, &self.asked.id);
         let (mut lacking, metadata) = (point.note_short_ends(ends, &copied_until), target.metadata().await);
         let missing = copied_until.keys().filter(|(topic, _)| !metadata.topics.contains_key(topic));
         let missing =
@@ -201,6 +202,11 @@ impl Steps {
             true => self.topics_at(Side::Target).await?,
             false => self.copied_by(&flow).await?.into_values().collect(),
         };
+        if asked.kind == OperationKind::Failover {
+            // A partition has no position while the flow looks for the end of another replicator's copy.
+            let shown = self.remember_copied_ends()?.keys().map(|(topic, _)| topic.clone());
+            topics = BTreeSet::from_iter(topics.into_iter().chain(shown)).into_iter().collect();
+        }
         if asked.kind != OperationKind::Failover || asked.is_partial() {
             let arrived = remote_set(&flow, &asked.others_at_target())?;
             topics.retain(|topic| !arrived.contains(topic));

@@ -22,7 +22,8 @@ use super::progress::{
     Leg, Offsets, Place, READ_AT_ONCE, has_topic, listed, named, read_each, read_from, starts_at,
 };
 use super::steps::Steps;
-use super::{aside, copies, stretches};
+use super::strays::{self, Moment};
+use super::{aside, copies, other_copies, stretches};
 
 /// A failover accepts the losses that the ledger had by then. They are marked only now, so that the failover did not have to wait for it.
 async fn accept_known_losses(steps: &Steps, topics: &[String]) -> Result<(), NotDone> {
@@ -54,6 +55,15 @@ pub(super) async fn count(steps: &Steps, has_split_brain: bool, findings: &mut F
     let late_batches = rule_out_late_batches(leg, steps.last_failover_ms(&leg.flow)).await;
     accept_known_losses(steps, &topics).await?;
     let repair = steps.find_damage(leg, findings).await?;
+    let opened = steps.switch_point()?;
+    if opened.is_unplanned && repair.is_none() && steps.placement()?.lacks_copy_at(&leg.flow.source) {
+        if leg.flow.has_producer_id() {
+            findings.note_gaps(Box::pin(other_copies::pass(leg, &topics, &opened)).await?);
+        }
+        findings.note_gaps(
+            Box::pin(strays::find(steps, Direction::Forward, Moment::AfterFailover(&opened))).await?,
+        );
+    }
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let mut copies = copies::behind_positions(steps, leg, Direction::Back).await?;
     // With equal offsets, another writer's record can take the place of a marker, and so leave no gap in the map.
@@ -93,7 +103,7 @@ pub(super) async fn count(steps: &Steps, has_split_brain: bool, findings: &mut F
         Box::pin(aside::set_aside(steps, leg, (&positions, repair.as_ref()), &unsent, findings)).await?;
 
     findings.note_gaps(
-        blocked.as_ref().map(|reason| format!("some topics are not copied back yet, because {reason}")),
+        blocked.as_ref().map(|reason| format!("some partitions are not copied back yet, because {reason}")),
     );
     findings.groups = steps.groups_since_failover(leg, repair.is_none().then_some(&positions)).await?;
     if steps.asked.kind == OperationKind::Failback {
@@ -118,7 +128,7 @@ pub(super) async fn count(steps: &Steps, has_split_brain: bool, findings: &mut F
             placement.note_blocked(&leg.flow.source, blocked_by);
         })
         .await?;
-    steps.check_jump(leg, &steps.switch_point()?, findings);
+    steps.check_jump(leg, &opened, findings);
     note_deselected(steps, leg, &topics, findings).await?;
 
     let (source, target) = (&leg.flow.source, &leg.flow.target);

@@ -22,7 +22,7 @@ use crate::failover::FailoverContext;
 use crate::failover::way_back::with_moved_topics;
 use crate::wait::Wait;
 
-/// A series by `TOPIC:PARTITION`, which only the daemon that copies the partition writes.
+/// A series by `TOPIC:PARTITION`, which the daemon that copies the partition writes, and a move.
 const FINDINGS: &Document<AuditFindings> = &Document::new("audit/found/");
 /// A series by topic. For each partition, it has the time of the newest finding that was accepted.
 const ACCEPTED: &Document<BTreeMap<i32, i64>> = &Document::new("audit/accepted/");
@@ -171,6 +171,11 @@ impl Losses {
             Some(((topic.to_owned(), partition.parse().ok()?), findings))
         });
         placed.collect()
+    }
+
+    pub(super) fn findings_in(&self, id: &str, (topic, partition): &Place) -> AuditFindings {
+        let document = FINDINGS.with_id(format!("{topic}:{partition}"));
+        self.context.control.intact_document(id, &document).unwrap_or_default()
     }
 
     /// Changes the findings of a partition. `change` also gets the time up to which they are accepted. Returns whether anything has changed.

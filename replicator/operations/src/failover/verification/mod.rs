@@ -50,6 +50,7 @@ use tracing::{error, warn};
 
 use super::FailoverContext;
 pub use audit::Audits;
+pub(super) use audit::{Strays, UncopiedOffsets};
 pub use error::VerifyError;
 pub(crate) use kept::SUMMARY;
 use kept::{Kept, Order};

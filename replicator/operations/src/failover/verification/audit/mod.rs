@@ -15,6 +15,8 @@ mod left_side;
 mod rounds;
 // What the tasks of one flow share.
 mod shared;
+// Level 1 for a move.
+mod strays;
 // Keys that only the copy has.
 mod tombstones;
 // Records outside the offset map.
@@ -37,6 +39,7 @@ use crate::wait::Wait;
 use left_side::LeftSides;
 use rounds::Auditor;
 use shared::{Shared, place_of};
+pub(in crate::failover) use strays::{Strays, UncopiedOffsets};
 
 /// How long a planned move waits for the audit.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(10);
