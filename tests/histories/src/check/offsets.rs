@@ -45,7 +45,12 @@ fn shifted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
     let (from, to) = (offsets(&route.from)?, offsets(&route.to)?);
     let (record, offset) = from.into_iter().find(|(record, offset)| {
         let written = &facts.records[*record];
-        !written.may_repeat && !written.is_optional() && to.get(record).is_some_and(|other| other != offset)
+        // A filter drops the copy of a replayed record, so that only its unsent original is left to compare.
+        let is_dropped_replay = written.replayed_at.is_some() && written.is_private && route.flow.has_filter;
+        !written.may_repeat
+            && !written.is_optional()
+            && !is_dropped_replay
+            && to.get(record).is_some_and(|other| other != offset)
     })?;
     let detail = format!(
         "record {record} has the offset {offset} in {}, and {} in {}",

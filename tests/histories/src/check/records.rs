@@ -108,7 +108,15 @@ fn surplus(facts: &Facts, route: &Route<'_>, reports: &Reports<'_>) -> Option<Fa
         return None;
     }
     let gone = &BTreeSet::from_iter(facts.ever_in(&route.from)) - &from.records().collect();
-    candidates.retain(|id| gone.contains(id) && !reports.name(*id) && !facts.records[*id].is_optional());
+    // A filter of the flow that has refilled the source keeps such a record from returning there.
+    let refills_filtered = facts.setup.flow(route.pair().reversed()).is_some_and(|flow| flow.has_filter);
+    candidates.retain(|id| {
+        let record = &facts.records[*id];
+        gone.contains(id)
+            && !reports.name(*id)
+            && !record.is_optional()
+            && !(record.is_private && refills_filtered)
+    });
     if route.from.is_of(Topic::Prices) {
         let (values, at_source) = (last_by_key(facts, Some(to)), last_by_key(facts, Some(from)));
         candidates.retain(|id| {
@@ -405,9 +413,13 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log, reports: &Reports<'_>) -> Opt
             *last.get(&record.key).filter(|older| facts.records[**older].age_rank() < record.age_rank())?;
         // If its own cluster has lost it, a copy rightly follows that cluster once the operator has accepted the loss.
         let is_withdrawn = record.lost_at.contains(&record.log.site) && reports.name(newer);
-        // A value that was never sent is taken back in the same way.
+        // A value that was never sent is taken back in the same way, and with it those that the cleaner had removed in its favour.
+        let is_unsent = || {
+            let of_key = |other: &RecordId| *other >= newer && facts.records[*other].key == record.key;
+            facts.ever_in(id).filter(of_key).any(|other| reports.name(other))
+        };
         let is_withdrawn = is_withdrawn
-            || reports.name(newer) && log.corrections.iter().any(|(_, entry)| entry.record == Some(older));
+            || is_unsent() && log.corrections.iter().any(|(_, entry)| entry.record == Some(older));
         let is_lost = record.destroyed_at.contains(&id.site) && log.records().all(|present| present != newer);
         let is_right = is_lost
             || is_withdrawn
