@@ -89,12 +89,15 @@ enum Command {
         /// The executable `strait`.
         #[arg(long, value_name = "FILE", env = "STRAIT_BIN")]
         strait: PathBuf,
-        /// The first of the 40 loopback ports to use.
+        /// The first of the 60 loopback ports to use.
         #[arg(long, value_name = "PORT", default_value_t = 27_000, value_parser = clap::value_parser!(u16).range(1_024..=i64::from(u16::MAX - Addresses::PORTS)))]
         port: u16,
         /// Let the daemons log in with a client certificate. The history must have an authorizer, and no request may be refused by a line.
         #[arg(long)]
         certificates: bool,
+        /// Give each cluster two brokers. A fault of a cluster strikes both.
+        #[arg(long, conflicts_with = "certificates")]
+        two_brokers: bool,
         /// Also print the log of the daemons.
         #[arg(long)]
         log: bool,
@@ -179,8 +182,9 @@ fn execute(command: Command) -> Result<bool> {
             };
             shrink(history, outcome, &kept, most_runs, save).map(|()| true)
         }
-        Command::Replay { history, strait, port, certificates, log } => {
+        Command::Replay { history, strait, port, certificates, two_brokers, log } => {
             let mut history = load(&history)?;
+            history.setup.has_second_broker = two_brokers;
             let _keys = certificates.then(|| add_certificates(&mut history)).transpose()?;
             replay(&history, strait, port, log)
         }

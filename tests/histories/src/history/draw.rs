@@ -115,6 +115,9 @@ impl History {
         drawer.setup.has_hook = drawer.chance(15);
         drawer.setup.flows[0].needs_approval = drawer.chance(12);
         drawer.setup.has_three_brokers = drawer.chance(25);
+        // Applications may share a topic that keeps its name and has offsets of its own, so Strait leaves that one open.
+        drawer.setup.has_writer_at_standby = drawer.setup.has_prefixed_acl
+            && matches!(drawer.setup.flows[..], [flow] if flow.naming != Naming::Identity);
         drawer.setup.expires_producers_soon = drawer.chance(50);
         let weigh = |&(percent, weight, kind): &(u32, u32, Kind)| {
             // Some kinds dominate a seed, so that they also follow each other.
@@ -212,10 +215,12 @@ fn draw_setup(random: &mut Rng) -> Setup {
         authorizer,
         has_acl_for_all: random.u8(..5) == 0,
         has_prefixed_acl: authorizer == Authorizer::Standard && random.clone().u8(..).is_multiple_of(3),
+        has_writer_at_standby: false,
         missing_calls: (random.u8(..20) == 0 && authorizer == Authorizer::None).then_some(missing),
         allows_flush: random.clone().u8(..10) > 0,
         has_hook: false,
         has_three_brokers: false,
+        has_second_broker: false,
         expires_producers_soon: false,
     }
 }

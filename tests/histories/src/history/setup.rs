@@ -288,6 +288,9 @@ pub(crate) struct Setup {
     /// At east, a prefixed ACL lets another producer write to the topic that is created later.
     #[serde(default)]
     pub(crate) has_prefixed_acl: bool,
+    /// The target of the only flow lets that producer write to the copy of this topic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_writer_at_standby: bool,
     pub(crate) missing_calls: Option<(Site, Calls)>,
     /// Whether a topic may have `flush.messages`. Otherwise, a power loss can also take the last records of a state topic.
     #[serde(default)]
@@ -309,6 +312,9 @@ pub(crate) struct Setup {
     /// Set in a replay whose daemons log in with a client certificate: the folder of the keys.
     #[serde(skip)]
     pub(crate) certificates: Option<PathBuf>,
+    /// Set in a replay whose clusters have a second broker, and two replicas of each partition.
+    #[serde(skip)]
+    pub(crate) has_second_broker: bool,
 }
 
 /// When the flows get time to catch up. Shrinking chooses the most that keeps the failure, because people and real processes are too

@@ -65,6 +65,7 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     },
     |history| history.setup.authorizer = Authorizer::None,
     |history| history.setup.has_acl_for_all = false,
+    |history| history.setup.has_writer_at_standby = false,
     |history| history.setup.has_prefixed_acl = false,
     |history| history.setup.missing_calls = None,
     |history| history.setup.allows_flush = true,

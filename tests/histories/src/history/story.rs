@@ -65,6 +65,9 @@ impl Display for Setup {
         if self.has_prefixed_acl && self.authorizer == Authorizer::Standard {
             writeln!(f, "East allows the user loader to write to topics with the prefix ret.")?;
         }
+        if self.has_writer_at_standby {
+            writeln!(f, "Its standby allows the user loader to write to the copy of returns.")?;
+        }
         if self.authorizer == Authorizer::OpenByDefault {
             writeln!(
                 f,

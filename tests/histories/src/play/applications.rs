@@ -261,6 +261,15 @@ pub(super) async fn create_topics(stage: &mut Stage) -> Result<()> {
         let acl = Acl { pattern_type: acl::PREFIXED, ..allow(User::Loader, "ret", acl::WRITE) };
         admin.create_acls(&[acl]).await?.into_iter().collect::<Result<(), _>>()?;
     }
+    if let Some(flow) = setup.flows.first().filter(|_| setup.has_writer_at_standby)
+        && let Some((admin, name)) = stage.world.admin(flow.pair.target).zip(flow.remote_name("returns"))
+    {
+        admin
+            .create_acls(&[allow(User::Loader, &name, acl::WRITE)])
+            .await?
+            .into_iter()
+            .collect::<Result<(), _>>()?;
+    }
     read_cluster(&stage.world, &stage.shared_facts, Site::East).await
 }
 
@@ -336,7 +345,7 @@ impl Place {
         let topic = NewTopic {
             name: self.name.clone(),
             partitions: self.partitions as i32,
-            replication_factor: 1,
+            replication_factor: -1,
             configs,
         };
         // Strait may have created it in the meantime.

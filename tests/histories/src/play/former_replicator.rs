@@ -93,7 +93,7 @@ pub(super) async fn continue_copy(stage: &Stage, from: &LogId, to: &LogId, has_h
 pub(super) async fn create(stage: &Stage, site: Site, name: &str, partitions: i32) -> Result<()> {
     let keeps_all = Topic::named(name) != Some(Topic::Events);
     let configs = keeps_all.then(|| ("retention.ms".to_owned(), "-1".to_owned())).into_iter().collect();
-    let topic = NewTopic { name: name.to_owned(), partitions, replication_factor: 1, configs };
+    let topic = NewTopic { name: name.to_owned(), partitions, replication_factor: -1, configs };
     stage.world.admin(site).context("the target is running")?.create_topics(vec![topic], false).await?;
     Ok(())
 }

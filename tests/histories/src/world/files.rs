@@ -47,7 +47,7 @@ pub(crate) struct Addresses {
 
 impl Addresses {
     /// Without those of gateways and of clusters with three brokers, which only the simulation has.
-    pub(crate) const PORTS: u16 = 40;
+    pub(crate) const PORTS: u16 = 60;
     /// Of the balancer and of each instance: the bootstrap port, and one for each of the broker ids 0 to 2.
     pub(super) const GATEWAY_PORTS: usize = 4;
     const BALANCER: usize = 100;
@@ -63,6 +63,18 @@ impl Addresses {
 
     pub(crate) fn broker(self, site: Site) -> String {
         format!("127.0.0.1:{}", self.broker_port(site))
+    }
+
+    pub(super) fn second_broker_port(self, site: Site) -> u16 {
+        self.first_port + 40 + site as u16
+    }
+
+    pub(super) fn second_broker(self, site: Site) -> String {
+        format!("127.0.0.1:{}", self.second_broker_port(site))
+    }
+
+    pub(super) fn line_to_second_broker(self, daemon: usize, site: Site) -> String {
+        self.address(44 + daemon * Site::VARIANTS.len() + site as usize)
     }
 
     /// The listener that the daemons use.
@@ -110,11 +122,11 @@ impl Addresses {
     }
 }
 
-/// The properties of a broker. Every time limit has Kafka's default, unless the setup names it.
+/// The properties of the broker that listens at `address`. Every time limit has Kafka's default, unless the setup names it.
 pub(super) fn broker_properties(
     setup: &Setup,
     addresses: Addresses,
-    site: Site,
+    (site, address): (Site, &str),
 ) -> Vec<(&'static str, String)> {
     let mut properties = vec![
         ("auto.create.topics.enable", "false".to_owned()),
@@ -122,6 +134,14 @@ pub(super) fn broker_properties(
         ("offsets.topic.num.partitions", "2".to_owned()),
         ("transaction.state.log.num.partitions", "2".to_owned()),
     ];
+    if setup.has_second_broker {
+        let keys = [
+            "default.replication.factor",
+            "offsets.topic.replication.factor",
+            "transaction.state.log.replication.factor",
+        ];
+        properties.extend(keys.map(|key| (key, "2".to_owned())));
+    }
     if setup.expires_producers_soon {
         properties.push(("producer.id.expiration.check.interval.ms", "5000".to_owned()));
     }
@@ -136,7 +156,7 @@ pub(super) fn broker_properties(
     }
     let is_open = setup.authorizer == Authorizer::OpenByDefault && site != Site::East;
     let users = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_strait="strait" user_app="app";"#;
-    let mut listener = format!("SASL://{}", addresses.broker(site));
+    let mut listener = format!("SASL://{address}");
     let strait = format!(";{}", daemon_principal(setup));
     if let Some(folder) = &setup.certificates {
         listener = format!("{listener},SSL://{}", addresses.broker_for_daemons(setup, site));
@@ -172,6 +192,10 @@ fn cluster_tables(setup: &Setup, addresses: Addresses, process: Process) -> Map<
                 )
             }));
             cluster = json!({ "bootstrap": Vec::from_iter(map.keys()), "address_map": map });
+        }
+        if let (Process::Daemon(daemon), true) = (process, setup.has_second_broker) {
+            cluster["address_map"][addresses.second_broker(site)] =
+                json!(addresses.line_to_second_broker(daemon, site));
         }
         if let Some(folder) = &setup.certificates {
             cluster["tls"] = certificates::daemon_table(folder);

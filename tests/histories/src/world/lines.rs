@@ -84,15 +84,22 @@ impl Lines {
             .chain((0..setup.gateway_instances()).map(Process::Gateway));
         for (from, site) in senders.flat_map(|from| setup.sites().into_iter().map(move |site| (from, site))) {
             lines.conditions.borrow_mut().insert((from, site), Condition::default());
-            let ends = match (from, setup.has_three_brokers) {
+            let broker = || addresses.broker_for_daemons(setup, site);
+            let mut ends = match (from, setup.has_three_brokers) {
                 (Process::Daemon(daemon), true) => Vec::from_iter(
-                    (0..NODES).map(|node| (addresses.line_to_node(daemon, site, node), Some(node))),
+                    (0..NODES).map(|node| (addresses.line_to_node(daemon, site, node), broker(), Some(node))),
                 ),
-                _ => vec![(addresses.line(from, site), None)],
+                _ => vec![(addresses.line(from, site), broker(), None)],
             };
-            for (address, node) in ends {
-                let (listener, broker) =
-                    (TcpListener::bind(address).await?, addresses.broker_for_daemons(setup, site));
+            if let (Process::Daemon(daemon), true) = (from, setup.has_second_broker) {
+                ends.push((
+                    addresses.line_to_second_broker(daemon, site),
+                    addresses.second_broker(site),
+                    None,
+                ));
+            }
+            for (address, broker, node) in ends {
+                let listener = TcpListener::bind(address).await?;
                 spawn_local(Rc::clone(&lines).accept(listener, broker, (from, site), node));
             }
         }

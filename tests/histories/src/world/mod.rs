@@ -69,6 +69,8 @@ pub(crate) struct World {
     pub(crate) registries: BTreeMap<Site, Registry>,
     machines: Box<dyn Machines>,
     has_logins: bool,
+    /// Of each cluster.
+    brokers: usize,
     tokens_folder: Option<TempDir>,
     states: BTreeMap<Process, State>,
     silent_gateways: BTreeSet<usize>,
@@ -94,6 +96,7 @@ impl World {
             addresses,
             machines,
             has_logins: setup.authorizer != Authorizer::None,
+            brokers: 1 + usize::from(setup.has_second_broker),
             tokens_folder: setup.needs_approval().then(files::write_tokens).transpose()?,
             states: (0..setup.daemons).map(|number| (Process::Daemon(number), State::Ended)).collect(),
             registries: BTreeMap::new(),
@@ -258,7 +261,7 @@ impl World {
                 let admin = Cluster::connect(self.client(site, "admin")).await?;
                 let metadata = admin.refresh(None).await?;
                 let mut partitions = metadata.topics.values().flat_map(|topic| topic.partitions.values());
-                if metadata.brokers.is_empty() || partitions.any(|partition| partition.leader < 0) {
+                if metadata.brokers.len() < self.brokers || partitions.any(|partition| partition.leader < 0) {
                     bail!("the broker does not lead its partitions yet");
                 }
                 self.admins.insert(site, admin);

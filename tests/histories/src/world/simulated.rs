@@ -148,7 +148,9 @@ impl Machines for Simulated {
             fs::remove_file(lock)?;
         }
         let mut settings = Settings::new(image.folder.clone(), self.addresses.broker(site));
-        for (key, value) in broker_properties(&self.setup, self.addresses, site) {
+        for (key, value) in
+            broker_properties(&self.setup, self.addresses, (site, &self.addresses.broker(site)))
+        {
             ensure!(
                 settings.set(key, &value)? || key.contains("inter.broker"),
                 "the broker has no key {key}"

@@ -50,10 +50,12 @@ fn healthy(topic: Topic) -> Facts {
         authorizer,
         has_acl_for_all: false,
         has_prefixed_acl: false,
+        has_writer_at_standby: false,
         missing_calls,
         allows_flush: true,
         has_hook: false,
         has_three_brokers: false,
+        has_second_broker: false,
         expires_producers_soon: false,
         catch_up: CatchUp::Never,
     });
