@@ -15,6 +15,8 @@ pub mod state_topic;
 // A local copy of the state topic, which makes a start faster.
 pub mod store;
 
+// An ACL of topics as requests have it.
+mod acl_request;
 // Changes the configs of topics.
 pub mod alter_configs;
 // The id of a cluster in the state topic.

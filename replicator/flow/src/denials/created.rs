@@ -8,7 +8,7 @@ use strait_replicator_core::acl_plan::{AclOrigin, Permission, TopicAcl};
 use strait_replicator_core::state_record::{Key, State, Value};
 
 use super::AclError;
-use crate::flow::acl_as_request;
+use crate::acl_request::as_request;
 use crate::state_topic::StateTopic;
 
 /// ACLs in one request, and in one write to the state topic.
@@ -81,7 +81,7 @@ impl CreatedAcls {
             let records = some.iter().map(|acl| (self.key(acl), origin(acl))).collect();
             self.state.write(records).await.map_err(|error| AclError::at(&self.alias, error))?;
             self.made.extend(some.iter().cloned());
-            let wanted = Vec::from_iter(some.iter().map(acl_as_request));
+            let wanted = Vec::from_iter(some.iter().map(as_request));
             let created = create_acls(&self.cluster, &self.alias, &wanted).await;
             if created.as_ref().is_err_and(|error| error.refusal.is_some_and(|code| code.is_authorization()))
             {
@@ -97,7 +97,7 @@ impl CreatedAcls {
     pub async fn delete(&mut self, is_unwanted: impl Fn(&TopicAcl) -> bool) -> Result<usize, AclError> {
         let gone = Vec::from_iter(self.made.iter().filter(|acl| is_unwanted(acl)).cloned());
         for some in gone.chunks(ACLS_AT_ONCE) {
-            delete_acls(&self.cluster, &self.alias, &Vec::from_iter(some.iter().map(acl_as_request))).await?;
+            delete_acls(&self.cluster, &self.alias, &Vec::from_iter(some.iter().map(as_request))).await?;
             self.forget(some).await?;
         }
         self.made.retain(|acl| !is_unwanted(acl));

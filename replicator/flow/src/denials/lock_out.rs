@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::authorized::{TOO_OLD, unwritable};
 use super::{AclError, CreatedAcls};
-use crate::flow::acl_as_request;
+use crate::acl_request::as_request;
 
 /// A broker learns of an ACL a moment after the controller has accepted it.
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(5);
@@ -103,7 +103,7 @@ impl Broker<'_> {
     }
 
     async fn await_acl(&self, acl: &TopicAcl, is_present: bool) -> Result<(), AclError> {
-        let acl = acl_as_request(acl);
+        let acl = as_request(acl);
         let request = DescribeAclsRequest {
             resource_type_filter: acl.resource_type,
             resource_name_filter: Some(acl.resource_name),

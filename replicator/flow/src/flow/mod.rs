@@ -63,10 +63,8 @@ mod task;
 // Flows from other clusters to the same target.
 mod third_flows;
 
-pub use acls::{
-    AccessTestError, acl_as_request, lacks_authorizer, listed_acls, subnet_support, test_own_access,
-    topic_acls,
-};
+pub use crate::acl_request::as_request as acl_as_request;
+pub use acls::{AccessTestError, lacks_authorizer, listed_acls, subnet_support, test_own_access, topic_acls};
 pub use copy::records_beyond;
 pub use emptied_source::is_source_emptied;
 pub use groups::{

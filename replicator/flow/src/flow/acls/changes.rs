@@ -6,8 +6,8 @@ use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::error_code::ErrorCode;
 use tracing::info;
 
-use super::clusters::as_request;
 use super::{AclTask, Refused, SyncError};
+use crate::acl_request::as_request;
 
 /// Rules in one request, and in one write to the state topic.
 const RULES_AT_ONCE: usize = 500;

@@ -10,12 +10,11 @@ use strait_replicator_core::copy::Side;
 use strait_replicator_core::state_record::{Key, Value};
 
 use super::{AclTask, SyncError};
+use crate::acl_request::TOPIC;
 use crate::denials::denials_in;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::Isolation;
 
-/// Kafka's code for what a rule is about.
-pub(super) const TOPIC: i8 = 2;
 const METADATA_VERSION: &str = "metadata.version";
 
 /// All rules about topics of a cluster, but for kinds that Kafka does not have yet.
@@ -64,19 +63,6 @@ fn topic_acl(acl: Acl) -> Option<TopicAcl> {
         operation: Operation(acl.operation),
         permission: Permission::from_code(acl.permission)?,
     })
-}
-
-/// The rule as a request has it.
-pub fn as_request(acl: &TopicAcl) -> Acl {
-    Acl {
-        resource_type: TOPIC,
-        resource_name: acl.topics.name.clone(),
-        pattern_type: acl.topics.kind.code(),
-        principal: acl.principal.clone(),
-        host: acl.host.clone(),
-        operation: acl.operation.0,
-        permission: acl.permission.code(),
-    }
 }
 
 impl AclTask {

@@ -35,7 +35,7 @@ use crate::denials::denials_in;
 use crate::state_topic::{Isolation, StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
 
-pub use clusters::{as_request as acl_as_request, lacks_authorizer, listed_acls, subnet_support, topic_acls};
+pub use clusters::{lacks_authorizer, listed_acls, subnet_support, topic_acls};
 pub(super) use defaults::{SourceDefault, is_closed_by_default};
 pub use own_access::{AccessTestError, test_own_access};
 

@@ -11,7 +11,7 @@ use strait_wire::message::describe_acls::DescribeAclsRequest;
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 use tokio::time::sleep;
 
-use super::clusters::{TOPIC, as_request};
+use crate::acl_request::{TOPIC, as_request};
 use crate::configuration;
 
 /// Matches every operation and every permission type.
