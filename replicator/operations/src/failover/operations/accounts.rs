@@ -8,14 +8,17 @@ use strait_failover::aside::SAVED;
 use strait_failover::operation::{Direction, OperationState, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, PartitionAccount};
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::state_record::State;
 use strait_replicator_flow::state_topic::Isolation;
 
 use super::offset_map::Asked;
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, named, newest_positions, places_of, read_each, read_from, selection_of};
+use super::progress::{
+    Leg, Offsets, losses_in, named, newest_positions, newest_source_id, places_of, read_each, read_from,
+    selection_of,
+};
 use super::steps::Steps;
 
 use crate::failover::way_back::with_moved_topics;
@@ -143,6 +146,24 @@ impl Steps {
                 "the copy {MISMATCH}, because a cluster had lost the records from these offsets on: {}",
                 named(&lost)
             ));
+        }
+        // The ledger has a recreated topic before the status does, and the position of such a partition stays at the end of the old one.
+        let positions = Offsets::from_iter(
+            newest_positions(state, &self.id).map(|(place, at)| (place, at.source_offset)),
+        );
+        let source_id = newest_source_id(state, &self.id).unwrap_or_default();
+        let mut open = losses_in(state, &self.id, &source_id).filter(|loss| !loss.is_accepted);
+        let recreated = open.find(|StoredLoss { name, reason, range, .. }| {
+            reason == StateName::Recreated.as_str()
+                && positions.get(&(name.topic.clone(), name.partition)) == Some(&range.0)
+                && moving.contains(&name.topic)
+                && selection.moves(&name.topic)
+        });
+        if let Some(StoredLoss { name, .. }) =
+            recreated.filter(|_| !findings.gaps.iter().any(|gap| gap.contains(MISMATCH)))
+        {
+            findings
+                .note_gap(format!("the copy {MISMATCH}; {}-{} was recreated", name.topic, name.partition));
         }
         Ok(())
     }
