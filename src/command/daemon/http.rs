@@ -29,6 +29,7 @@ const LONGEST_ANSWER: u64 = 1 << 30;
 const LONGEST_LINE: u64 = 16 << 20;
 /// A proxy in front of the replicator may redirect. The token is not sent to the new address.
 const MOST_REDIRECTS: u32 = 10;
+const OWN_PROBLEM: &str = "urn:strait:problem:";
 const FLOW_NOT_FOUND: &str = "urn:strait:problem:flow-not-found";
 
 /// An HTTP client for `address`, which trusts the system's authorities.
@@ -173,7 +174,10 @@ impl Server {
             _ if problem["type"] == FLOW_NOT_FOUND => self.flows(),
             _ => String::new(),
         };
-        failure(status.as_u16(), format!("{url}: {detail}{hint}"), problem)
+        // The replicator's own errors say what they are about. The URL helps only if something else may have answered.
+        let is_explained = problem["type"].as_str().is_some_and(|kind| kind.starts_with(OWN_PROBLEM));
+        let message = if is_explained { format!("{detail}{hint}") } else { format!("{url}: {detail}{hint}") };
+        failure(status.as_u16(), message, problem)
     }
 
     fn send(&self, agent: &ureq::Agent, url: &str, request: &Request) -> Result<Response<Body>, ureq::Error> {

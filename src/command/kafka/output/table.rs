@@ -42,8 +42,9 @@ pub(super) fn text(all: &[&str], shown: &[&str], rows: &[Vec<Value>], line: Opti
     let columns: Vec<Column> =
         indexes.filter(is_shown).map(|index| Column::new(all, rows, index, line.is_none())).collect();
     let last = columns.len().saturating_sub(1);
+    let wrapped = wrapped_width(&columns, line);
     let widths = match line {
-        Some(line) if line.is_cut => fitting(&columns, usize::from(line.width)),
+        Some(line) if line.is_cut => fitting(&columns, usize::from(line.width), wrapped),
         _ => columns.iter().map(|column| column.width).collect(),
     };
     let mut table = Table::new();
@@ -59,7 +60,7 @@ pub(super) fn text(all: &[&str], shown: &[&str], rows: &[Vec<Value>], line: Opti
             settings.set_cell_alignment(CellAlignment::Right);
         }
         settings.set_constraint(match place == last && line.is_some() && !column.is_number {
-            true => ColumnConstraint::LowerBoundary(Width::Fixed(WRAPPED as u16)),
+            true => ColumnConstraint::LowerBoundary(Width::Fixed(u16::try_from(wrapped).unwrap_or(u16::MAX))),
             false => ColumnConstraint::ContentWidth,
         });
     }
@@ -104,15 +105,29 @@ fn text_of(all: &[&str], row: &[Value], index: usize) -> String {
     }
 }
 
+/// The least width of the last column, in which no name is broken. On a terminal, it leaves the other columns half of the line.
+fn wrapped_width(columns: &[Column], line: Option<Line>) -> usize {
+    let Some((last, others)) = columns.split_last() else { return WRAPPED };
+    let longest_word = last.cells.iter().flat_map(|cell| cell.split(' ')).map(|word| word.width()).max();
+    let room = line.filter(|line| line.is_cut).map_or(usize::MAX, |line| {
+        let least = |column: &Column| {
+            if column.is_number { column.width } else { column.width.min(CUT.max(column.header.width())) }
+        };
+        let needed: usize = others.iter().map(|column| least(column) + usize::from(GAP)).sum();
+        usize::from(line.width).saturating_sub(needed).min(usize::from(line.width / 2))
+    });
+    longest_word.unwrap_or_default().min(room).max(WRAPPED)
+}
+
 /// The widths of columns in a line: the widest texts are cut first, and the last one is wrapped instead.
-fn fitting(columns: &[Column], line: usize) -> Vec<usize> {
+fn fitting(columns: &[Column], line: usize, wrapped: usize) -> Vec<usize> {
     let gaps = usize::from(GAP) * columns.len().saturating_sub(1);
     let last = columns.len().saturating_sub(1);
     let is_cut = |place: usize| place != last && !columns[place].is_number;
     let taken = |most: usize| -> usize {
         let widths = columns.iter().enumerate().map(|(place, column)| match () {
             () if is_cut(place) => column.width.min(most.max(column.header.width())),
-            () if place == last && !column.is_number => column.width.min(WRAPPED),
+            () if place == last && !column.is_number => column.width.min(wrapped),
             () => column.width,
         });
         widths.sum::<usize>() + gaps
@@ -173,6 +188,17 @@ mod tests {
         }
         let piped = lines(80, false);
         assert!(piped[1].starts_with("com.example.payments.settlement.orders.v1  east.com"), "{piped:#?}");
+    }
+
+    #[test]
+    fn a_wrapped_text_keeps_its_names_whole() {
+        let name = "counter-by-customer-repartition";
+        let rows = [vec![json!(name), json!(name), json!(17), json!(format!("{name} was purged at east"))]];
+        for is_cut in [true, false] {
+            let table = text(&ALL, &ALL, &rows, Some(Line { width: 80, is_cut }));
+            assert!(table.contains(&format!("17  {name}")), "{table}");
+            assert!(!is_cut || table.lines().all(|line| line.width() <= 80), "{table}");
+        }
     }
 
     #[test]
