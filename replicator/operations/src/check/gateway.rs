@@ -46,7 +46,10 @@ pub(super) async fn check<'a>(
 
 fn of_topics(flow: &Flow, topics: &[MatchingTopic]) -> Option<Finding> {
     let id = flow.id();
-    let topics = Vec::from_iter(topics.iter().filter(|one| one.flow == id));
+    // No client of the gateway uses heartbeats, whose copies always get a prefix.
+    let policy = flow.policy().ok()?;
+    let topics =
+        Vec::from_iter(topics.iter().filter(|one| one.flow == id && !policy.is_heartbeats_topic(&one.topic)));
     let unfit = topics.iter().filter(|one| one.remote_topic != one.topic || !flow.keeps_offsets(&one.topic));
     let unfit = Vec::from_iter(unfit.map(|one| one.topic.as_str()));
     if unfit.is_empty() {
@@ -151,6 +154,19 @@ fn of_acls(alias: &str, acls: &[Acl]) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn heartbeats_need_not_keep_their_names() {
+        let flow = Flow::new("west", "north");
+        let matching = |topic: &str| MatchingTopic {
+            flow: flow.id(),
+            topic: topic.to_owned(),
+            remote_topic: format!("west.{topic}"),
+            partitions: 1,
+        };
+        let found = of_topics(&flow, &["east.heartbeats", "heartbeats", "orders"].map(matching));
+        assert!(found.is_some_and(|one| one.found.ends_with("differ at north: orders")));
+    }
 
     #[test]
     fn each_principal_and_host_of_the_acls_is_named_once() {

@@ -180,12 +180,11 @@ impl Planner {
         if !self.context.shard.is_first() {
             return;
         }
-        let target = &self.context.flow.target;
+        let (source, target) = (&self.context.flow.source, &self.context.flow.target);
         let reason = format!(
-            "partitions {partitions} to {} are not copied, because this flow replicates back into the original topic {topic} \
-             at {target}, and only a way back that a move has derived adds partitions there. Add them with `strait tools topic alter {topic} \
-             --partitions {needed} --bootstrap HOST:PORT`, using a broker of {target}",
-            needed - 1
+            "{source} has {needed} partitions, but the original topic {topic} at {target} has {partitions}, so the others are not copied. Only \
+             a way back that a move has derived adds partitions to an original. Add them with `strait tools topic alter {topic} \
+             --partitions {needed} --bootstrap HOST:PORT`, using a broker of {target}"
         );
         self.refuse_topic(topic, reason);
     }

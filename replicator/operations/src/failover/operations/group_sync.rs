@@ -301,10 +301,11 @@ impl Steps {
             return unchanged("the consumer groups have already moved to the target");
         }
         let known = match self.context.flows.get(&self.id) {
-            Some(handle) => {
-                timeout(KNOWN_LIMIT, handle.commit_known_groups()).await.ok().and_then(Result::ok)
-            }
-            None => None,
+            Some(handle) => match timeout(KNOWN_LIMIT, handle.commit_known_groups()).await {
+                Ok(answer) => answer.map_err(|error| error.to_string()),
+                Err(_) => Err(format!("{} did not commit newer ones within {KNOWN_LIMIT:?}", self.id)),
+            },
+            None => Err(format!("{} does not run in this process", self.id)),
         };
         let is_moved = |topic: &str| !self.asked.is_partial() || self.asked.topics.contains(topic);
         let mut groups = known.clone().unwrap_or_default();
@@ -333,12 +334,12 @@ impl Steps {
                 format!("group {id} was not moved to {alias}: {reason}")
             }),
         );
-        if known.is_some() {
+        let Err(reason) = known else {
             return changed(format!(
                 "committed the newest known offsets of {}",
                 counted(groups.len(), "group")
             ));
-        }
+        };
         if self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay {
             findings.note_gap(format!("groups have no offsets in the topics that {alias} copies to the lost cluster, so auto.offset.reset decides where they begin"));
         }
@@ -346,10 +347,7 @@ impl Steps {
         if let Ok(Ok(moves)) = timeout(KNOWN_LIMIT, self.groups_as_last_synced()).await {
             findings.groups = moves;
         }
-        let found = format!(
-            "groups have the offsets of their last sync, because {} does not run in this process",
-            self.id
-        );
+        let found = format!("groups have the offsets of their last sync at {alias}, because {reason}");
         findings.note(found.clone());
         unchanged(found)
     }

@@ -102,10 +102,9 @@ impl SameOffsets {
         let is_possible = self.is_remote_empty_at(source_offset);
         (!is_possible).then(|| {
             format!(
-                "`offsets = \"same\"` is not possible: the copy continues at source offset {source_offset}, but the remote partition \
-                 has offsets {} to {}. `strait repair recopy` copies the topic again",
-                self.remote.start,
-                tail.log_end - 1
+                "`offsets = \"same\"` is not possible, because the existing copy has not kept the source's offsets: the source's \
+                 next record has offset {source_offset}, and would get offset {} at the target. `strait repair recopy` copies the topic again",
+                tail.log_end
             )
         })
     }
