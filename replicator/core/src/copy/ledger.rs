@@ -10,6 +10,8 @@ use crate::topic_partition::TopicPartition;
 /// The stored reason of a range that a move of release 0.4.0 has left out because its keys had newer values. That is no loss, but the flow
 /// treats such a range like a refused one.
 pub const SUPERSEDED: &str = "superseded";
+/// The stored reason of a range that a failover has left behind at the source. The flow leaves it out like a refused one.
+pub const UNSENT: &str = "unsent";
 
 /// One entry of the ledger. An offset of -1 stands for an end of the range that is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +51,14 @@ impl Loss {
             *is_accepted = true;
         }
         (key, value)
+    }
+
+    /// The same record for a range that a failover has left behind, whose loss that failover has accepted.
+    pub fn unsent((key, mut value): (Key, Value)) -> (Key, Value) {
+        if let Value::Loss { reason, .. } = &mut value {
+            UNSENT.clone_into(reason);
+        }
+        Self::accepted((key, value))
     }
 }
 
@@ -92,8 +102,8 @@ impl PartitionLedger {
     pub fn restore(stored: &[StoredLoss]) -> BTreeMap<TopicPartition, Self> {
         let mut ledgers: BTreeMap<TopicPartition, Self> = BTreeMap::new();
         for StoredLoss { name, reason, range, at_ms, .. } in stored {
-            if let Some(reason) = reason.parse().ok().or((reason == SUPERSEDED).then_some(StateName::Refused))
-            {
+            let is_left_out = [SUPERSEDED, UNSENT].contains(&reason.as_str());
+            if let Some(reason) = reason.parse().ok().or(is_left_out.then_some(StateName::Refused)) {
                 ledgers.entry(name.clone()).or_default().add(Loss::new(reason, *range), *at_ms);
             }
         }
@@ -139,6 +149,15 @@ impl PartitionLedger {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unsent_records_have_their_own_reason_and_are_left_out() {
+        let name = TopicPartition::new("orders", 0);
+        let (key, value) = Loss::unsent(Loss::new(StateName::Refused, (5, 6)).record("a--b", "id", &name, 7));
+        let stored = StoredLoss::of((&key, &value), "id").expect("an entry");
+        assert_eq!((stored.reason.as_str(), stored.is_accepted), (UNSENT, true));
+        assert_eq!(Vec::from_iter(PartitionLedger::restore(&[stored])[&name].refused()), [(5, 6)]);
+    }
 
     #[test]
     fn only_a_new_entry_waits_to_be_accepted() {

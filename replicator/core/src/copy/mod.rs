@@ -66,7 +66,7 @@ pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of, has_records_of_replaced
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
-pub use ledger::{Loss, PartitionLedger, SUPERSEDED, StoredLoss};
+pub use ledger::{Loss, PartitionLedger, SUPERSEDED, StoredLoss, UNSENT};
 pub use losses::{
     AcceptedStop, EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch,
 };

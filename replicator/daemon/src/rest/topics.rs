@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
-use strait_replicator_core::copy::{SUPERSEDED, StateName};
+use strait_replicator_core::copy::{SUPERSEDED, StateName, UNSENT};
 use strait_replicator_flow::status::{
     DaemonStatus, FlowState, MISSED_TOMBSTONES, PartitionStatus, TopicNotCopied, TopicState, TopicStatus,
 };
@@ -139,7 +139,7 @@ struct OfLedger {
 
 /// Most reasons are the name of the state in which a partition stops for them.
 fn loss_reason() -> Object {
-    let reasons = StateName::VARIANTS.iter().copied().chain([MISSED_TOMBSTONES, SUPERSEDED]);
+    let reasons = StateName::VARIANTS.iter().copied().chain([MISSED_TOMBSTONES, SUPERSEDED, UNSENT]);
     let schema = ObjectBuilder::new().schema_type(Type::String).enum_values(Some(reasons));
     schema.description(Some("Only ranges that were lost for this reason.")).build()
 }

@@ -125,7 +125,7 @@ pub(super) async fn leave_out(
         Some((place, offsets.start, offsets.end - 1))
     }));
     begin_recreated(context, leg, ranges.iter().map(|(place, ..)| place).collect()).await?;
-    leg.record_losses(StateName::Refused, ranges, Loss::accepted).await?;
+    leg.record_losses(StateName::Refused, ranges, Loss::unsent).await?;
     if steps.asked.kind == OperationKind::Promote {
         findings.unsent_at_target = Some(starting.records());
     }
