@@ -102,7 +102,7 @@ fn has_cause(facts: &Facts, named: &Named, id: RecordId) -> bool {
         Some("retention_gap") => record.is_tombstone || record.destroyed_at.contains(&flow.source),
         Some("missed_tombstones") => record.is_tombstone,
         Some(ALTERED_AT_TARGET) if facts.has_unfenced_request(flow) => true,
-        Some("refused") => {
+        Some("refused" | "unsent") => {
             record.is_oversized || [Recopy, TimestampLimit, Graph].into_iter().any(|one| facts.has(one))
         }
         Some(_) if facts.has(OtherTool) || facts.short_kept.contains(&(flow.target, record.topic)) => true,

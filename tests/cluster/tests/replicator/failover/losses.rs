@@ -170,7 +170,7 @@ fn what_a_failback_leaves_out_on_request_is_not_accepted_a_second_time() -> Resu
             .wait_answer("/v1/flows/east--west/ledger", |answer| answer["ledger"][0].is_object())?;
         assert_eq!(
             (&ledger["ledger"][0]["reason"], &ledger["ledger"][0]["is_open"]),
-            (&json!("refused"), &json!(false))
+            (&json!("unsent"), &json!(false))
         );
         wait_protected(&mut pair)?;
     }
