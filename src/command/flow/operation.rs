@@ -14,7 +14,7 @@ use crate::{Cause, Failure, output};
 
 const DRILL_MODES: [&str; 5] = ["rehearse", "isolate", "switchover", "failover", "failback"];
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Between two lines about what an operation waits for: their figures change all the time.
+/// Before the first line about what a step waits for, and between two of them: most waits end at once, and figures change all the time.
 const WAITS_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a command follows an operation whose daemon does not answer. That leaves time for a restart.
 const SILENCE_LIMIT: Duration = Duration::from_secs(300);
@@ -131,7 +131,17 @@ pub(super) fn show_report(daemon: &DaemonArguments, output: Output, path: &[&str
         return print_answer(output, &daemon.read(path)?);
     }
     let request = Request { query: vec![("format", "markdown")], ..Request::get(path) };
-    Ok(output::print(&daemon.call_text(&request)?)?)
+    let markdown = daemon.call_text(&request)?;
+    Ok(output::print(&if io::stdout().is_terminal() { without_escapes(&markdown) } else { markdown })?)
+}
+
+/// A terminal does not render Markdown, so the backslashes that protect names would only be in the way.
+fn without_escapes(markdown: &str) -> String {
+    let mut letters = markdown.chars();
+    std::iter::from_fn(|| {
+        letters.next().and_then(|letter| if letter == '\\' { letters.next() } else { Some(letter) })
+    })
+    .collect()
 }
 
 fn print_row(output: Output, answer: &Value, columns: &'static [&'static str]) -> Result<(), Failure> {
@@ -327,6 +337,10 @@ fn tell_state(operation: &Operation) -> Result<(), Failure> {
 
 /// Says how an operation has ended, and fails unless it has passed.
 pub(super) fn tell_result(flow: &str, report: &Report) -> Result<(), Failure> {
+    tell_list(
+        "warning: the state of these Kafka Streams applications may now be wrong, as `strait failover report` explains",
+        &report.streams_applications,
+    );
     let result = &report.result;
     if result == "passed" {
         output::tell("result: passed");
@@ -390,11 +404,15 @@ pub(super) fn follow(
          and `strait status active` shows which cluster clients should use"
     );
     loop {
+        let told_before = told;
         for step in operation.steps.iter().skip(told).take_while(|step| step.ended_at_ms.is_some()) {
             on_step(step);
             told += 1;
         }
         let now = operation.waits_for.as_str();
+        if now.is_empty() || told > told_before {
+            quiet_until = Instant::now() + WAITS_INTERVAL;
+        }
         if now != waits && !now.is_empty() && silent_since.is_none() && Instant::now() >= quiet_until {
             output::tell(&format!("waits: {now}"));
             (waits, quiet_until) = (now.to_owned(), Instant::now() + WAITS_INTERVAL);
@@ -449,4 +467,14 @@ pub(super) fn show_plan(output: Output, answer: &Value) -> Result<(), Failure> {
     }
     tell_warnings(&plan);
     print(output, &TOPIC_COLUMNS, rows_of(answer, "topics", &TOPIC_COLUMNS))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_terminal_gets_names_as_they_are() {
+        assert_eq!(without_escapes(r"| \_\_strait | User:\* a\\b |"), r"| __strait | User:* a\b |");
+    }
 }

@@ -9,6 +9,8 @@ use crate::readiness::Readiness;
 
 /// Groups and partitions in one table.
 const MOST_ROWS: usize = 50;
+const STREAMS_ADVICE: &str = "The changelogs and the offsets of these Kafka Streams applications were copied at different moments, so their \
+    stores may count the last records twice or lack them. If an aggregate has to be exact, reset the application and process its input again.";
 
 /// The main facts of a report, each with its title. Those without a value are not shown.
 pub type Summary = Vec<(&'static str, String)>;
@@ -42,6 +44,7 @@ impl Report {
             ),
             ("Records that groups skip", known(self.sum_of_groups(|group| group.skipped))),
             ("Records that groups read again", known(self.sum_of_groups(|group| group.replayed))),
+            ("Kafka Streams applications whose state may now be wrong", self.streams_applications.join(", ")),
             ("Strait", self.strait_version.clone()),
         ]
     }
@@ -65,9 +68,14 @@ impl Report {
             (Some(records), _) if findings.has_source_lost_records => {
                 format!("not known, because the source has lost records; it still has {records}")
             }
+            (Some(records), _) if let Some(removed) = findings.unsent_removed => format!(
+                "{}, of which the source has since removed {removed} by compaction or retention",
+                records + removed
+            ),
             (Some(records), _) => records.to_string(),
+            (None, Some(0)) => "not known until the source returns".to_owned(),
             (None, Some(estimate)) => {
-                format!("not known until the source returns; the estimate was {estimate}")
+                format!("not known until the source returns; the estimate was {estimate}, and possibly more")
             }
             (None, None) => known(None),
         }
@@ -125,6 +133,9 @@ impl Report {
         let mut out = String::new();
         let _ = writeln!(out, "# {} of {}\n", title(operation.kind.as_str()), cell(&operation.flow));
         write_summary(&mut out, &self.summary());
+        if !self.streams_applications.is_empty() {
+            let _ = writeln!(out, "\n{STREAMS_ADVICE}");
+        }
         let _ = writeln!(out, "\n## Steps\n\n| begun | step | took | what was done |\n|---|---|---|---|");
         for step in &operation.steps {
             let took = step
@@ -235,9 +246,14 @@ pub(super) fn seconds(ms: i64) -> String {
 
 /// A text that stays one cell, and text.
 pub(super) fn cell(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for character in printable(text).chars() {
+    let (mut out, text) = (String::with_capacity(text.len()), printable(text));
+    for (at, character) in text.char_indices() {
+        let is_in_word = || {
+            text[..at].ends_with(char::is_alphanumeric) && text[at + 1..].starts_with(char::is_alphanumeric)
+        };
         match character {
+            // Within a word, it cannot begin an emphasis.
+            '_' if is_in_word() => out.push(character),
             '|' | '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '#' | '&' | '~' | '!' => {
                 out.extend(['\\', character])
             }
@@ -257,9 +273,11 @@ pub(super) fn time(ms: i64) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
+    use strait_replicator_core::group::GroupState;
+
     use super::*;
     use crate::operation::{Operation, OperationKind, OperationState, Options, Step, StepRecord};
-    use crate::report::{Findings, GroupMove, UnsentPartition};
+    use crate::report::{Findings, GroupMove, PartitionAccount, UnsentPartition};
 
     #[test]
     fn a_report_has_its_figures_and_names_stay_text() {
@@ -313,6 +331,37 @@ mod tests {
             "| orders | 1 | 10 to 16 | 7 | 70 |",
         ] {
             assert!(text.contains(expected), "no {expected:?} in\n{text}");
+        }
+    }
+
+    #[test]
+    fn an_underscore_is_escaped_only_where_it_could_mean_emphasis() {
+        assert_eq!(cell("remote_topics _a_ a__b"), r"remote_topics \_a\_ a\_\_b");
+    }
+
+    #[test]
+    fn only_a_failover_names_the_applications_that_have_a_changelog() {
+        let account = |topic: &str| PartitionAccount {
+            topic: topic.to_owned(),
+            partition: 0,
+            copied_until: 0,
+            end_offset: None,
+            not_copied: Vec::new(),
+        };
+        let findings = Findings {
+            groups: ["billing", "counter"]
+                .map(|id| GroupMove::new(id, GroupState::Synced, String::new(), []))
+                .to_vec(),
+            partitions: ["orders", "counter-a-changelog", "counter-b-changelog"].map(account).to_vec(),
+            ..Findings::default()
+        };
+        for (kind, is_named) in [(OperationKind::Failover, true), (OperationKind::Promote, false)] {
+            let operation = Operation {
+                state: OperationState::Done,
+                ..Operation::new("east--west", kind, Options::default(), 0)
+            };
+            let text = Report::new("0.5.0", operation, findings.clone()).markdown();
+            assert_eq!(text.contains("whose state may now be wrong: counter\n"), is_named, "{text}");
         }
     }
 

@@ -2,10 +2,14 @@
 
 // Of a drill.
 mod drill;
+// In a few lines, for a flow's history.
+mod entry;
 // As Markdown.
 mod markdown;
 // Names without control characters.
 mod printable;
+// The RPO of a day, for a flow's history.
+mod rpo_day;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,15 +17,19 @@ use serde::{Deserialize, Serialize};
 use strait_replicator_core::group::GroupState;
 use utoipa::ToSchema;
 
+use crate::differences::Kind;
 use crate::drill::Measurements;
-use crate::operation::{Operation, OperationState, Step};
+use crate::operation::{Operation, OperationKind, OperationState, Step};
 use crate::readiness::Readiness;
+use crate::streams::application_of;
 use crate::verification::VerificationResult;
 use crate::{Offsets, Place};
 
 pub use drill::{Drill, DrillStep};
+pub use entry::{Entry, EntryKind};
 pub use markdown::Summary;
 pub use printable::{is_unprintable, printable};
+pub use rpo_day::{RpoDay, RpoSummary};
 
 /// Fields are only added while it stays the same.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -161,6 +169,9 @@ pub struct Findings {
     pub canary_ms: Option<i64>,
     /// Null while the source was not read, or if it has lost records itself.
     pub unsent: Option<Vec<UnsentPartition>>,
+    /// Further unsent records, which an earlier count has found and the source has removed since, by compaction or retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsent_removed: Option<u64>,
     /// Of a promote: the records that an earlier failover had left at the target only, and to which `unsent` of the options was applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsent_at_target: Option<u64>,
@@ -184,6 +195,9 @@ pub struct Report {
     pub strait_version: String,
     #[serde(default)]
     pub result: Outcome,
+    /// Of a failover: the ids of the Kafka Streams applications whose state may now be wrong.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub streams_applications: Vec<String>,
     pub operation: Operation,
     pub findings: Findings,
 }
@@ -217,18 +231,44 @@ impl Findings {
 
 impl Report {
     pub fn new(strait_version: &str, operation: Operation, findings: Findings) -> Self {
-        let (strait_version, result) = (strait_version.to_owned(), Outcome::default());
-        Self { schema_version: SCHEMA_VERSION, strait_version, result, operation, findings }.judged()
+        let (strait_version, result, streams_applications) =
+            (strait_version.to_owned(), Outcome::default(), Vec::new());
+        Self {
+            schema_version: SCHEMA_VERSION,
+            strait_version,
+            result,
+            streams_applications,
+            operation,
+            findings,
+        }
+        .judged()
     }
 
-    /// Works out `result`, which follows from the rest of the report.
+    /// Works out `result` and `streams_applications`, which follow from the rest of the report.
     pub fn judged(self) -> Self {
         let result = match (self.failures().is_empty(), self.gaps().is_empty()) {
             (false, _) => Outcome::Failed,
             (true, false) => Outcome::Incomplete,
             (true, true) => Outcome::Passed,
         };
-        Self { result, ..self }
+        Self { result, streams_applications: self.applications_in_doubt(), ..self }
+    }
+
+    /// A failover takes the changelogs and the offsets of an application from different moments, so its stores may count records twice
+    /// or lack them. That holds even if no record was lost.
+    fn applications_in_doubt(&self) -> Vec<String> {
+        let Self { operation, findings, .. } = self;
+        if (operation.kind, operation.state) != (OperationKind::Failover, OperationState::Done) {
+            return Vec::new();
+        }
+        let groups = BTreeSet::from_iter(findings.groups.iter().map(|one| one.group.as_str()));
+        let differences = findings.readiness.iter().flat_map(|readiness| &readiness.differences);
+        let not_copied = differences
+            .filter(|one| one.kind == Kind::Topic)
+            .filter_map(|one| Some(one.name.split_once('/')?.1));
+        let topics = findings.partitions.iter().map(|one| one.topic.as_str()).chain(not_copied);
+        let applications = topics.filter_map(|topic| application_of(topic, |id| groups.contains(id)));
+        BTreeSet::from_iter(applications).into_iter().map(str::to_owned).collect()
     }
 
     /// The sum over all groups, if it is known for each of them.

@@ -55,6 +55,8 @@ pub(crate) struct Plan {
 pub(crate) struct Report {
     #[serde(default)]
     pub(crate) result: String,
+    #[serde(default)]
+    pub(crate) streams_applications: Vec<String>,
     pub(crate) operation: WithJson<Operation>,
     pub(crate) findings: Findings,
 }

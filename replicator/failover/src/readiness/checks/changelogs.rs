@@ -1,6 +1,4 @@
 //! Whether a group's offsets at the target are ahead of the state that its application keeps in a changelog.
-//!
-//! Kafka Streams names a changelog `<application.id>-<store>-changelog`, and uses the application's id as its group id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +7,7 @@ use strait_replicator_core::group::GroupState;
 use super::Findings;
 use crate::readiness::facts::Facts;
 use crate::readiness::text::seconds;
+use crate::streams::application_of;
 
 pub(super) fn check(facts: &Facts, findings: &mut Findings) {
     let (known, flow) = (&facts.groups, &facts.flow);
@@ -24,9 +23,8 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) {
     // Offsets trail the source by up to one interval themselves.
     let offsets_lag = known.interval_ms.max(facts.now_ms - known.synced_at_ms) as f64 / 1_000.0;
     for (topic, is_selected) in &known.changelogs {
-        // The longest id wins, because `shop-eu-totals-changelog` also begins with `shop-`.
         let owner =
-            topic.rmatch_indices('-').skip(1).find_map(|(end, _)| states.get_key_value(&topic[..end]));
+            application_of(topic, |id| states.contains_key(id)).and_then(|id| states.get_key_value(id));
         let Some((group, _)) = owner.filter(|(_, state)| {
             !matches!(state, GroupState::NotCopied | GroupState::NoOffset | GroupState::NotSynced)
         }) else {

@@ -119,6 +119,8 @@ pub(super) async fn count(steps: &Steps, has_split_brain: bool, findings: &mut F
     findings.has_source_lost_records = repair.is_some();
     findings.unsent =
         (repair.is_none() && !has_expired && blocked.is_none() || records > 0).then_some(unsent);
+    let counted_earlier = aside.clone().take(|topic| leg.selection().moves(topic)).records();
+    findings.unsent_removed = counted_earlier.checked_sub(records).filter(|removed| *removed > 0);
     let known = findings.unsent_records().max(Some(aside.records()).filter(|records| *records > 0));
     steps
         .change_placement(|placement| {
