@@ -10,6 +10,7 @@ mod deploy;
 mod documentation;
 mod documented_commands;
 mod error_codes;
+mod export;
 mod gateway;
 mod import;
 mod init;

@@ -38,6 +38,8 @@ mod group;
 mod form;
 // What is around each page.
 mod document;
+// The history of a period, as a file for an auditor.
+pub mod export;
 // Scripts, styles and the icon.
 mod files;
 

@@ -15,8 +15,9 @@ use tokio::task::{JoinError, spawn_blocking};
 const AT_ONCE: usize = 2;
 
 /// The routes that go through all partitions or groups. None of them may wait for a cluster, because it would keep its turn meanwhile.
-const LARGE_ROUTES: [&str; 17] = [
+const LARGE_ROUTES: [&str; 18] = [
     "/metrics",
+    "/v1/audit",
     "/v1/health",
     "/v1/readiness",
     "/v1/flows/{flow}/topics",

@@ -122,9 +122,9 @@ impl DaemonArguments {
         self.server()?.ask(request, http::ASKED_WITHIN)
     }
 
-    /// Asks for plain text.
+    /// Asks for a report as text, for which the replicator may have to read many large ones.
     pub(super) fn call_text(&self, request: &Request) -> Result<String, Failure> {
-        self.server()?.ask_text(request, http::KNOWN_WITHIN)
+        self.server()?.ask_text(request, http::ASKED_WITHIN)
     }
 
     /// Asks for something, with causes of failures that have exit codes. An operation that takes long is waited for.

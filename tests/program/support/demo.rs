@@ -101,7 +101,7 @@ impl Demo {
 }
 
 /// The error says what was seen instead.
-fn wait_until(look: impl Fn() -> Result<(), String>) {
+pub(crate) fn wait_until(look: impl Fn() -> Result<(), String>) {
     let begun = Instant::now();
     while let Err(seen) = look() {
         assert!(begun.elapsed() < LIMIT, "{seen}");

@@ -62,6 +62,16 @@ impl AuditLog {
             .collect()
     }
 
+    /// For changes, and for other calls: the time of the oldest entry, if the log is full and may have lost older ones.
+    pub fn kept_since_ms(&self) -> [Option<i64>; 2] {
+        let known = self.known();
+        let entries = newest(known.stored.values().chain([&known.own]));
+        LIMITS.map(|(kind, limit)| {
+            let oldest = entries.keys().rev().filter_map(|name| name.strip_prefix(kind)).nth(limit - 1)?;
+            oldest.split('/').next()?.parse().ok()
+        })
+    }
+
     /// Whether a call may have changed something. One that failed with 5xx may have.
     pub fn is_change(path: &str, dry_run: bool, status: u16) -> bool {
         !(dry_run || (400..500).contains(&status) || QUERIES.iter().any(|end| path.ends_with(end)))
@@ -189,6 +199,15 @@ mod tests {
             let (missing, surplus) = known.missing_and_surplus("west");
             assert_eq!(missing.len(), written, "{case}");
             assert!(surplus.iter().eq(full.keys().take(removed)), "{case}");
+        }
+    }
+
+    #[test]
+    fn only_a_full_log_may_have_lost_entries() {
+        let log = AuditLog::new(Audit::default(), "a".to_owned());
+        for (times, expected) in [(0..799, None), (0..1_000, Some(200))] {
+            *log.known() = called("a", times, 200);
+            assert_eq!(log.kept_since_ms(), [expected, None]);
         }
     }
 

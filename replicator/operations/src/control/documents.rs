@@ -17,7 +17,7 @@ use super::desired::{DOCUMENT, Settings, SettingsOfFlows};
 use super::{Control, ControlError, Known};
 
 /// The documents whose names begin so belong to the pair of clusters.
-const OF_THE_PAIR: [&str; 4] = ["operation", "report/", "drill-report/", "pair-"];
+const OF_THE_PAIR: [&str; 5] = ["operation", "report/", "drill-report/", "history/", "pair-"];
 /// Of one record. A longer document is split; brokers take 1 MiB by default.
 const PART_BYTES: usize = 500_000;
 /// Of one document. The report of a move takes about 100 bytes for each partition.
@@ -193,6 +193,19 @@ impl Control {
         });
         let ids = BTreeSet::from_iter(parts.filter_map(|part| Some(part.rsplit_once('#')?.0.to_owned())));
         Vec::from_iter(ids)
+    }
+
+    /// The flows that have documents of a series, whether or not they still exist.
+    pub(crate) fn owners_of<T>(&self, series: &Document<T>) -> Vec<String> {
+        let (known, begin) = (self.known(), format!("{DOCUMENT}{}", series.name));
+        let owners = known.changes.values().flatten();
+        let owners =
+            owners.filter(|(_, settings)| beginning_with([*settings].into_iter(), &begin).next().is_some());
+        owners.map(|(owner, _)| owner.clone()).collect()
+    }
+
+    pub(crate) fn has_read_documents_at(&self, alias: &str) -> bool {
+        self.known().changes.contains_key(alias)
     }
 
     pub(crate) fn has_document<T>(&self, flow: &str, document: &Document<T>) -> bool {

@@ -4,10 +4,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use strait_failover::operation::Operation;
 use strait_failover::operation::OperationState;
-use strait_failover::report::{Drill, DrillResult, Report};
+use strait_failover::report::{Drill, DrillResult, Entry, Report};
 use tracing::{info, warn};
 
-use super::FailoverContext;
+use super::{FailoverContext, archive};
 use crate::control::{ControlError, Document};
 
 /// Reports of one kind that are kept of each flow.
@@ -87,17 +87,24 @@ impl FailoverContext {
         self.control.intact_document(flow, &REPORT.with_id(&operation.id))
     }
 
-    /// Keeps another one, and removes the oldest.
-    pub(super) async fn keep_report<T: Serialize>(
+    /// Keeps another one, and replaces the oldest by its entry in the archive.
+    pub(super) async fn keep_report<T: Serialize + DeserializeOwned>(
         &self,
         flow: &str,
         (kind, id): (&Document<T>, &str),
         report: &T,
-    ) -> Result<(), ControlError> {
+    ) -> Result<(), ControlError>
+    where
+        Entry: for<'a> From<&'a T>,
+    {
         self.control.write_document(flow, &kind.with_id(id), report).await?;
         let ids = self.control.document_ids(flow, kind);
         for old in ids.iter().take(ids.len().saturating_sub(MOST_REPORTS)) {
-            self.control.remove_document(flow, &kind.with_id(old)).await?;
+            let old = kind.with_id(old);
+            if let Some(entry) = self.control.intact_document(flow, &old).map(|report| Entry::from(&report)) {
+                archive::keep_entry(&self.control, flow, &entry).await?;
+            }
+            self.control.remove_document(flow, &old).await?;
         }
         Ok(())
     }

@@ -1,15 +1,18 @@
 //! What a failover would have lost, over a day. It is a document for each hour at the target, written each minute, so that a
-//! new process continues it: without a source it knows nothing else.
+//! new process continues it: without a source it knows nothing else. The archive gets a summary, which it keeps much longer.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use strait_failover::readiness::facts::Facts;
 use strait_failover::readiness::{Readiness, RpoHistory, RpoHour, RpoSample};
+use strait_failover::report::RpoDay;
 use strait_replicator_flow::clock::unix_ms;
 
 use super::lock;
 use crate::control::{ControlError, Document};
-use crate::failover::FailoverContext;
+use crate::failover::{FailoverContext, archive};
 use crate::periodic::Periodic;
 
 /// Begins the names of the documents; the hour since 1970 follows.
@@ -18,16 +21,19 @@ const NAME: &Document<RpoHour> = &Document::new("rpo/");
 const FIRST_WRITE: Duration = Duration::from_secs(15);
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 const KEPT_HOURS: i64 = 24;
+/// So many days wait for a target that does not answer.
+const MOST_UNARCHIVED_DAYS: usize = 30;
 
 #[derive(Default)]
 pub(super) struct KeptHistory {
     samples: RpoHistory,
     /// What an earlier process wrote down last.
     before: Option<RpoSample>,
-    pub(super) produced_per_second: Option<f64>,
     pub(super) partitions: usize,
     /// From then on this process knows best.
     is_written_here: bool,
+    /// What the archive may still lack, by the number of the day.
+    unarchived: BTreeMap<i64, RpoDay>,
 }
 
 impl KeptHistory {
@@ -53,6 +59,28 @@ impl KeptHistory {
     }
 }
 
+/// Notes the RPO of a whole flow for the archive. It does not count while clients work at the flow's target, and a daemon that stands by
+/// knows only what another one has written down.
+pub(super) fn summarize(
+    context: &FailoverContext,
+    facts: &Facts,
+    whole: &Readiness,
+    kept: &Mutex<KeptHistory>,
+) {
+    let id = &facts.flow;
+    let is_paused =
+        || context.applied_flow(id).is_some_and(|flow| flow.paused) && !context.control.wanted(id).is_held;
+    let counts = facts.next_step_if_inactive.is_none() && (context.status.runs_here(id) || is_paused());
+    let Some(seconds) = whole.loss.seconds.filter(|_| counts) else { return };
+    let ms = |seconds: f64| (seconds * 1_000.0).round() as i64;
+    let sample = RpoDay::of_sample(facts.now_ms, ms(seconds), ms(facts.rpo_target_seconds));
+    let days = &mut lock(kept).unarchived;
+    days.entry(RpoDay::number(facts.now_ms)).or_default().merge(&sample);
+    if days.len() > MOST_UNARCHIVED_DAYS {
+        days.pop_first();
+    }
+}
+
 /// Takes in what others wrote down, as long as this process did not.
 pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>) {
     let runs_here = context.status.has_partitions(id);
@@ -67,9 +95,6 @@ pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHist
     kept.is_written_here &= runs_here;
     for hour in hours {
         before.restore(hour.clone());
-        if hour.last == before.last() {
-            kept.produced_per_second = kept.produced_per_second.or(hour.produced_per_second);
-        }
         kept.samples.restore(hour);
     }
     kept.before = before.last();
@@ -86,20 +111,34 @@ pub(super) async fn keep(context: &FailoverContext, id: &str, kept: &Mutex<KeptH
     loop {
         task.next_round().await;
         let now = RpoHistory::hour_of(unix_ms());
-        if !context.status.has_partitions(id) {
-            continue;
-        }
         let stored = async {
-            // The last minutes of an hour that is over, too.
-            let first = written;
-            for hour in first..=now {
-                write(context, id, kept, hour).await?;
-                written = hour;
+            if context.status.has_partitions(id) {
+                // The last minutes of an hour that is over, too.
+                let first = written.max(now - KEPT_HOURS);
+                for hour in first..=now {
+                    write(context, id, kept, hour).await?;
+                    written = hour;
+                }
+                forget_old(context, id, now).await?;
             }
-            Ok(())
+            archive_days(context, id, kept).await
         };
-        task.report(id, stored.await.and(forget_old(context, id, now).await));
+        task.report(id, stored.await);
     }
+}
+
+/// The newest day stays in memory and is added again, in case another worker has overwritten it.
+async fn archive_days(
+    context: &FailoverContext,
+    id: &str,
+    kept: &Mutex<KeptHistory>,
+) -> Result<(), ControlError> {
+    let days = lock(kept).unarchived.clone();
+    for (number, day) in &days {
+        archive::add_to_day(&context.control, id, (*number, day)).await?;
+        lock(kept).unarchived.retain(|other, _| other >= number);
+    }
+    Ok(())
 }
 
 async fn write(
@@ -108,10 +147,7 @@ async fn write(
     kept: &Mutex<KeptHistory>,
     hour: i64,
 ) -> Result<(), ControlError> {
-    let document = {
-        let kept = lock(kept);
-        kept.samples.hour(hour, kept.produced_per_second)
-    };
+    let document = lock(kept).samples.hour(hour);
     context.control.write_document(id, &NAME.with_id(hour), &document).await?;
     lock(kept).is_written_here = true;
     Ok(())

@@ -326,6 +326,9 @@ impl Evaluations {
             None => (checked.own.readiness.clone(), true),
         };
         lock(&known.history).add(&whole, &checked.own.readiness, has_all_shards);
+        if has_all_shards {
+            history::summarize(&self.context, &facts, &whole, &known.history);
+        }
         Some(checked)
     }
 

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use strait_failover::report::Entry;
 use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationSummary};
 
 use crate::control::{Control, ControlError, Document};
+use crate::failover::archive;
 
 /// These three are series, by the id of the verification.
 const ORDER: &Document<Order> = &Document::new("verification/order/");
@@ -58,6 +60,11 @@ impl Kept {
         self.control.write_document(&self.flow, &RUN.with_id(&run.id), run).await
     }
 
+    /// The archive also survives the deletion of the flow.
+    pub(super) async fn archive(&self, run: &Verification) -> Result<(), ControlError> {
+        archive::keep_entry(&self.control, &self.flow, &Entry::from(run)).await
+    }
+
     pub(super) async fn write_partitions(
         &self,
         id: &str,
@@ -80,6 +87,10 @@ impl Kept {
     pub(super) async fn remove_old(&self) -> Result<(), ControlError> {
         let ids = self.control.document_ids(&self.flow, ORDER);
         for id in ids.iter().take(ids.len().saturating_sub(MOST_KEPT)) {
+            // It may never have ended, or an earlier release may have run it.
+            if let Some(run) = self.run(id) {
+                self.archive(&run).await?;
+            }
             self.control.remove_document(&self.flow, &PARTITIONS.with_id(id)).await?;
             self.control.remove_document(&self.flow, &RUN.with_id(id)).await?;
             self.control.remove_document(&self.flow, &ORDER.with_id(id)).await?;

@@ -141,6 +141,7 @@ async fn keep_all(kept: &Kept, running: &Running) -> Result<(), ControlError> {
     let Shown { run, partitions } = running.shown();
     kept.write_partitions(&run.id, &partitions).await?;
     kept.add_to_summary(&run, &partitions).await?;
+    kept.archive(&run).await?;
     kept.write_run(&run).await
 }
 
