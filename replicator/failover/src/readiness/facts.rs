@@ -284,8 +284,6 @@ pub struct CopyFacts {
     pub error: Option<String>,
     /// Age of the oldest record that is not at the target.
     pub rpo_seconds: Option<f64>,
-    /// Records that the source takes in a second, as it was measured last.
-    pub produced_per_second: Option<f64>,
     pub copied_per_second: f64,
     pub bytes_per_record: Option<f64>,
     /// The flow's rate limit or a broker's quota holds it back.

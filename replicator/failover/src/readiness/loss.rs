@@ -11,8 +11,6 @@ use super::{GroupReplay, LossEstimate, PartitionLoss};
 pub(super) const MOST_PARTITIONS: usize = 10;
 /// Groups that an estimate names.
 const MOST_GROUPS: usize = 1_000;
-/// The source is asked more often: what it took since is no estimate of an outage yet.
-const MEASURED_WITHIN_MS: i64 = 6_000;
 
 impl PartitionFacts {
     /// Source offsets that are not at the target.
@@ -33,11 +31,11 @@ impl PartitionFacts {
     }
 }
 
-/// What would be lost if the source were gone now.
-pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
+/// What would be lost if the source were gone now. Like the model of health, it counts only the records that Strait has seen.
+pub(super) fn loss(copy: &CopyFacts) -> LossEstimate {
     let measured_at_ms = copy.partitions.iter().filter_map(|partition| partition.measured_at_ms).min();
     let measured_at_ms = measured_at_ms.or(copy.last_loss.map(|(_, at_ms)| at_ms));
-    let records = known_records(copy).map(|records| records + taken_since(copy, measured_at_ms, now_ms));
+    let records = known_records(copy);
     let mut worst: Vec<&PartitionFacts> = of_applications(copy)
         .filter(|partition| partition.missing().is_some_and(|records| records > 0))
         .collect();
@@ -69,13 +67,6 @@ fn known_records(copy: &CopyFacts) -> Option<i64> {
     let records: i64 = of_applications(copy).filter_map(PartitionFacts::missing).sum();
     let is_known = of_applications(copy).all(|partition| partition.missing().is_some());
     (is_known || records > 0).then_some(records)
-}
-
-/// What the source took since its end was known, if it takes as much as before: it may be alive behind a dead network.
-fn taken_since(copy: &CopyFacts, measured_at_ms: Option<i64>, now_ms: i64) -> i64 {
-    let age_ms = measured_at_ms.map_or(0, |at_ms| now_ms - at_ms);
-    let rate = copy.produced_per_second.filter(|_| age_ms > MEASURED_WITHIN_MS).unwrap_or_default();
-    (rate * age_ms as f64 / 1_000.0).round() as i64
 }
 
 /// Until everything is copied, if producers stop now.
@@ -144,6 +135,11 @@ fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<Grou
 }
 
 impl LossEstimate {
+    /// The same as [`Readiness::of`](super::Readiness::of) finds for a flow that is copying.
+    pub fn of(copy: &CopyFacts) -> Self {
+        loss(copy)
+    }
+
     /// For people: `at most 12 records, 0.4 s`.
     pub fn describe(&self) -> String {
         let records = self.records.map(|records| match records {

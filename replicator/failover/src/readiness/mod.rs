@@ -193,7 +193,7 @@ impl Readiness {
         let loss = if facts.next_step_if_inactive.is_some() {
             LossEstimate::default()
         } else {
-            loss::loss(&facts.copy, facts.now_ms)
+            loss::loss(&facts.copy)
         };
         let (replay, replay_records) = loss::replay(facts);
         Self {

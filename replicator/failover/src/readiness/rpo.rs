@@ -27,8 +27,6 @@ pub struct RpoHour {
     pub minutes: BTreeMap<i64, RpoSample>,
     /// The newest sample, which need not be the worst of its minute.
     pub last: Option<RpoSample>,
-    /// Records that the source took in a second then.
-    pub produced_per_second: Option<f64>,
 }
 
 /// A day in memory: 1,440 samples at most.
@@ -78,10 +76,10 @@ impl RpoHistory {
     }
 
     /// What is to be written down of an hour.
-    pub fn hour(&self, hour: i64, produced_per_second: Option<f64>) -> RpoHour {
+    pub fn hour(&self, hour: i64) -> RpoHour {
         let minutes = self.minutes.range(hour * HOUR_MINUTES..(hour + 1) * HOUR_MINUTES);
         let minutes = minutes.map(|(minute, sample)| (*minute, *sample)).collect();
-        RpoHour { minutes, last: self.last, produced_per_second }
+        RpoHour { minutes, last: self.last }
     }
 
     /// When everything older was at the target, as the newest sample proves.
@@ -154,7 +152,7 @@ mod tests {
         let mut before = RpoHistory::default();
         before.add(sample(3_599_000, 1.0));
         before.add(sample(3_660_000, 2.0));
-        let hours: Vec<RpoHour> = (0..2).map(|hour| before.hour(hour, Some(5.0))).collect();
+        let hours: Vec<RpoHour> = (0..2).map(|hour| before.hour(hour)).collect();
         assert_eq!(hours.iter().map(|hour| hour.minutes.len()).collect::<Vec<_>>(), [1, 1]);
         let text = serde_json::to_string(&hours).expect("JSON");
         let read: Vec<RpoHour> = serde_json::from_str(&text).expect("the same");

@@ -71,7 +71,10 @@ impl FailoverOperations {
         let inbound = asked.inbound(self.flow_for(flow, &asked).await?.0);
         // Whoever names a failover has accepted its loss, and must not wait for the source.
         let (objection, source_answers) = match asked.kind {
-            OperationKind::Failover => (None, !self.context.is_away(&inbound.source)),
+            OperationKind::Failover => {
+                self.readiness.renew_loss(&inbound);
+                (None, !self.context.is_away(&inbound.source))
+            }
             _ => (self.examine(&inbound, &asked).await?.1, false),
         };
         Ok(Chosen { flow: flow.to_owned(), asked, objection, source_answers })
@@ -131,6 +134,8 @@ impl FailoverOperations {
         let is_origin_up = self.is_readable(&inbound.source, &inbound.id(), accepts_loss).await?;
         if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_reverse(inbound)).await);
+        } else {
+            self.readiness.renew_loss(inbound);
         }
         let placement = self.context.control.placement(inbound).ok().flatten();
         let origin = match is_origin_up {

@@ -9,21 +9,14 @@ use strait_failover::readiness::facts::{
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{FlowStatus, PartitionStatus, Rpo};
-use tokio::time::Instant;
 
 use super::history::KeptHistory;
 use super::lock;
 use super::topics::Copied;
 
-/// Between two measurements of a rate.
-const RATE_SECONDS: f64 = 5.0;
-
-/// How fast the source grows, and groups read.
+/// How fast groups read.
 #[derive(Default)]
 pub(super) struct Rates {
-    /// When the source was measured, how many partitions, and the sum of their ends.
-    ends: Option<(Instant, usize, i64)>,
-    produced_per_second: Option<f64>,
     groups_at_ms: i64,
     /// By group: how many offsets it committed, and their sum.
     offsets: BTreeMap<String, (usize, i64)>,
@@ -31,29 +24,6 @@ pub(super) struct Rates {
 }
 
 impl Rates {
-    fn see_ends(&mut self, partitions: &[PartitionStatus]) {
-        let ends: Option<Vec<_>> = partitions.iter().map(|partition| partition.end).collect();
-        let Some(ends) = ends.filter(|ends| !ends.is_empty()) else { return };
-        // The time when the source was heard last of all of them.
-        let Some(at) = ends.iter().map(|end| end.at).min() else { return };
-        let now = (at, ends.len(), ends.iter().map(|end| end.offset).sum::<i64>());
-        let Some(before) = self.ends else {
-            self.ends = Some(now);
-            return;
-        };
-        let seconds = at.saturating_duration_since(before.0).as_secs_f64();
-        if seconds < RATE_SECONDS {
-            return;
-        }
-        if before.1 == now.1 {
-            let rate = (now.2 - before.2).max(0) as f64 / seconds;
-            // Half of it is history, so that a pause of a moment does not hide what a minute brings.
-            self.produced_per_second =
-                Some(self.produced_per_second.map_or(rate, |known| (known + rate) / 2.0));
-        }
-        self.ends = Some(now);
-    }
-
     fn see_groups(&mut self, status: &FlowStatus) {
         let groups = &status.groups;
         if groups.at_ms == self.groups_at_ms {
@@ -89,13 +59,7 @@ pub(super) fn copied_topics(status: &FlowStatus) -> Copied {
     copied
 }
 
-pub(super) fn copy_facts(
-    status: FlowStatus,
-    rates: &mut Rates,
-    kept: &Mutex<KeptHistory>,
-    now_ms: i64,
-) -> CopyFacts {
-    rates.see_ends(&status.partitions);
+pub(super) fn copy_facts(status: FlowStatus, kept: &Mutex<KeptHistory>, now_ms: i64) -> CopyFacts {
     let counts = status.traffic.counts();
     let rpo_seconds = Rpo::of(&status, &counts, now_ms).of_flow();
     let copied = counts.values().flat_map(BTreeMap::values);
@@ -105,10 +69,8 @@ pub(super) fn copy_facts(
         !status.errors.is_empty() && status.errors.iter().all(|error| status.only_names_owner(error));
     let mut kept = lock(kept);
     kept.partitions = status.partitions.len();
-    kept.produced_per_second = rates.produced_per_second.or(kept.produced_per_second);
     CopyFacts {
         rpo_seconds,
-        produced_per_second: kept.produced_per_second,
         copied_per_second: status.records_per_second,
         bytes_per_record: (records > 0).then(|| bytes as f64 / records as f64),
         is_throttled: status.state == StateName::Throttled,

@@ -224,7 +224,7 @@ impl Looker {
                 is_shared,
                 open_at_target: self.open_transactions.found(),
                 same_offsets: super::copied::same_offsets_facts(&status, flow),
-                ..copy_facts(status, &mut self.rates, kept, now_ms)
+                ..copy_facts(status, kept, now_ms)
             },
         })
     }

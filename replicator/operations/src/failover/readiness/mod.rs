@@ -45,7 +45,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::coverage::Coverage;
-use strait_failover::readiness::{Readiness, RpoSample, WorkerReadiness};
+use strait_failover::readiness::{LossEstimate, Readiness, RpoSample, WorkerReadiness};
 use strait_health::ShardFacts;
 use strait_replicator_core::selection::IdlePattern;
 use strait_replicator_flow::clock::unix_ms;
@@ -59,7 +59,7 @@ pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
 use look::{Looker, Occasion};
-use strait_failover::readiness::facts::SelectionFacts;
+use strait_failover::readiness::facts::{CopyFacts, SelectionFacts};
 pub(super) use topics::{config_policy, read_configs};
 pub use worker_reports::OtherWorkers;
 
@@ -218,6 +218,29 @@ impl Evaluations {
         let readiness = self.of_whole_flow(&checked);
         *lock(&known.latest) = Some(checked);
         Ok(readiness)
+    }
+
+    /// The last look may date from before the source was lost, and a failover cannot wait for another. This brings the loss of that look up
+    /// to date from the status alone.
+    pub(super) fn renew_loss(&self, flow: &Flow) {
+        let (known, status) =
+            (lock(&self.flows).get(&flow.id()).cloned(), self.context.status.flow(&flow.id()));
+        let Some((known, status)) = known.zip(status.filter(|status| !status.is_resting())) else { return };
+        let mut own_topics = Vec::from_iter(copied::copied_topics(&status).into_keys());
+        match lock(&known.selection).of(&with_moved_topics(flow.clone())) {
+            Ok(selection) => own_topics.retain(|topic| !selection.is_of_applications(topic)),
+            Err(_) => return,
+        }
+        let loss = LossEstimate::of(&CopyFacts {
+            own_topics,
+            ..copied::copy_facts(status, &known.history, unix_ms())
+        });
+        if let Some(checked) = lock(&known.latest)
+            .as_mut()
+            .filter(|checked| checked.own.has_partitions && loss.records.is_some())
+        {
+            checked.own.readiness.loss = loss;
+        }
     }
 
     /// Why a planned move is refused, by a look that begins now. As in the regular looks, a failure that is new needs a second one.
