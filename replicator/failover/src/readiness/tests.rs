@@ -111,7 +111,6 @@ pub(crate) fn well() -> Facts {
             is_shared: false,
             error: None,
             rpo_seconds: Some(0.5),
-            produced_per_second: Some(20.0),
             copied_per_second: 20.0,
             bytes_per_record: Some(10.0),
             is_throttled: false,
@@ -773,22 +772,21 @@ fn a_dead_source_does_not_stand_in_the_way_of_a_failover() {
 }
 
 #[test]
-fn losses_grow_while_the_source_is_not_measured() {
+fn a_loss_counts_only_the_records_that_were_seen() {
     let mut facts = well();
     let loss = |facts: &Facts| Readiness::of(facts).loss;
     assert_eq!((loss(&facts).records, loss(&facts).bytes), (Some(10), Some(100)));
     assert_eq!(loss(&facts).partitions[0].first_offset, 90);
     facts.copy.partitions[0].hidden_records = 5;
     assert_eq!((loss(&facts).records, loss(&facts).partitions[0].end_offset), (Some(15), 105));
-    // 20 records a second for a minute.
     facts.copy.partitions[0].measured_at_ms = Some(NOW_MS - 60_000);
-    assert_eq!(loss(&facts).records, Some(1_215));
+    assert_eq!(loss(&facts).records, Some(15));
     facts.copy.partitions[0].position = None;
     assert_eq!(loss(&facts).records, None, "it is not known, and not 0");
-    // A start while the source is gone: what was written down before, and what followed.
+    // A start while the source is gone: what was written down before.
     facts.copy.partitions.clear();
     facts.copy.last_loss = Some((30, NOW_MS - 10_000));
-    assert_eq!((loss(&facts).records, loss(&facts).measured_at_ms), (Some(230), Some(NOW_MS - 10_000)));
+    assert_eq!((loss(&facts).records, loss(&facts).measured_at_ms), (Some(30), Some(NOW_MS - 10_000)));
 }
 
 #[test]
