@@ -28,10 +28,8 @@ impl Planner {
         if self.hidden.as_ref().is_some_and(is_current) {
             return Ok(());
         }
-        // A reverse flow has no records of remote topics, because it copies into the originals. It has positions.
-        let positioned = self.begun.keys().chain(context.stored.keys()).map(|name| name.topic.as_str());
         let copied: BTreeSet<&str> =
-            self.recorded_topics().map(|(topic, _)| topic.as_str()).chain(positioned).collect();
+            self.recorded_topics().map(|(topic, _)| topic.as_str()).chain(self.positioned_topics()).collect();
         let search = HiddenTopicSearch {
             flow: &context.flow,
             selection: &context.selection,

@@ -10,6 +10,8 @@ mod config_changes;
 mod copies;
 // Creating and widening remote topics.
 mod creation;
+// Copies that were deleted while clients worked with them.
+mod deleted_copies;
 // Settings that differ.
 mod drift;
 // New partitions whose remote partitions are not empty.
@@ -442,6 +444,7 @@ impl Planner {
             not_copied.push(TopicNotCopied { topic, remote_topic, state, reason });
         }
         not_copied.extend(self.orphans(listing));
+        not_copied.extend(self.orphaned_originals(listing));
         let not_copied = Arc::new(not_copied);
         self.context.status.update(&self.context.flow.id(), |flow| flow.not_copied = not_copied);
     }

@@ -34,7 +34,7 @@ pub(super) async fn store_orphaned(context: &FailoverContext, leg: &Leg) -> Resu
     else {
         return Ok(());
     };
-    // A flow that copies back into an original never shows it as orphaned, but the move to its source has noted the topic.
+    // A flow shows no original as orphaned into which it has yet to copy back, but the move to its source has noted the topic.
     let (opened, listed) =
         (context.intact_switch_point(&leg.flow.reversed().id()), leg.source.metadata().await);
     let mut orphaned = BTreeSet::from_iter(opened.into_iter().flat_map(|point| point.ends.into_keys()));
