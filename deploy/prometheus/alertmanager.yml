@@ -15,3 +15,6 @@ inhibit_rules:
   # Without a daemon nothing is known about flows. Brokers and gateways report on themselves.
   - source_matchers: [alertname="StraitDown"]
     target_matchers: [alertname=~"Strait.+", alertname!~"StraitDown|StraitBroker.+|StraitGateway.+"]
+  # If Prometheus scrapes the gateways, it has already paged for what the daemons notice too.
+  - source_matchers: [alertname="StraitGatewayAllDown"]
+    target_matchers: [alertname="StraitGatewaySilent"]

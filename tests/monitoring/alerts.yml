@@ -373,6 +373,73 @@ tests:
         exp_samples:
           - labels: '{flow="east--west", state="conflict"}'
             value: 1
+  - name: StraitTopicDeleted
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="topic_deleted"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitTopicDeleted", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitTopicDeleted", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitGatewaySilent
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="gateway_down"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitGatewaySilent", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitGatewaySilent", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitFirstCopySlow
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="first_copy"}'
+        values: _x10 1x730
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFirstCopySlow", alertstate="firing"})'
+        eval_time: 12h9m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFirstCopySlow", alertstate="firing"})'
+        eval_time: 12h10m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: The first copy of an old backlog pages nobody
+    interval: 1m
+    input_series:
+      - series: 'up{instance="a:8080", job="strait"}'
+        values: 1x60
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="copying", code="first_copy"}'
+        values: 1x60
+      - series: 'strait_replication_rpo_seconds{instance="a:8080", job="strait", flow="copying"}'
+        values: 345600-600x60
+      - series: 'strait_flow_rpo_target_seconds{instance="a:8080", job="strait", flow="copying"}'
+        values: 60x60
+      - series: 'strait_flow_lag_records{instance="a:8080", job="strait", flow="copying"}'
+        values: 900000-1000x60
+      - series: 'strait_flow_records_total{instance="a:8080", job="strait", flow="copying"}'
+        values: 0+1000x60
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="padding", state="padding"}'
+        values: 1x60
+      - series: 'strait_flow_lag_records{instance="a:8080", job="strait", flow="padding"}'
+        values: 1000x60
+      - series: 'strait_flow_records_total{instance="a:8080", job="strait", flow="padding"}'
+        values: 0x60
+    promql_expr_test:
+      - expr: 'ALERTS{severity="critical"}'
+        eval_time: 50m
+        exp_samples: []
   - name: StraitBacklogGrowing
     interval: 1m
     input_series:

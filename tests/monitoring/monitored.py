@@ -21,6 +21,8 @@ STRAIT = os.environ.get("STRAIT_BIN", str(ROOT / "target/ci/strait"))
 PORT = int(os.environ.get("STRAIT_MONITORING_PORT", "29500"))
 # What `scaled` divides the times of the rules by.
 SCALE = 20
+# The seconds for which an alert of the scaled rules waits at most.
+LONGEST_WAIT = 90
 UNITS = {"s": 1, "m": 60, "h": 3600}
 
 EAST, WEST, EAST_HTTP, WEST_HTTP, FIRST, SECOND, STEADY, RESTARTED, PROMETHEUS = (
@@ -94,6 +96,7 @@ def scaled(rules):
 
     def shorter(match):
         seconds = int(match[2]) * UNITS[match[3]] / SCALE
+        seconds = min(seconds, LONGEST_WAIT) if match[1] == "for: " else seconds
         return f"{match[1]}{max(1, round(seconds))}s{match[4]}"
 
     rules = re.sub(r"(for: |offset )(\d+)([smh])()$", shorter, rules, flags=re.MULTILINE)

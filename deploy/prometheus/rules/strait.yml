@@ -66,6 +66,16 @@ groups:
           description: 'No daemon reaches cluster {{ $labels.cluster }}, or it refuses the login. Its flows stand still. `strait status` shows the next step.'
           runbook_url: docs/runbooks/alerts.md#straitclusterdown
           dashboard_url: '/d/strait'
+      - alert: StraitGatewaySilent
+        expr: max by (flow) (strait_problem{code="gateway_down"})
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No gateway of {{ $labels.flow }} reports'
+          description: 'Both clusters answer, but no instance of the gateway reports to them. Its clients probably cannot reach Kafka.'
+          runbook_url: docs/runbooks/alerts.md#straitgatewaysilent
+          dashboard_url: '/d/strait-gateway'
       # This alert has no `for`, which would leave gaps in the page. It waits a minute, except after an outage, when it takes over from
       # StraitClusterDown at once. While no daemon can tell, as during a restart, it keeps firing for up to 5 minutes.
       - alert: StraitNoCopy
@@ -192,6 +202,27 @@ groups:
           description: 'Topics that `topics` includes have no remote topic, or are hidden by the source. `strait status {{ $labels.flow }} topics` lists them.'
           runbook_url: docs/runbooks/alerts.md#straittopicnotcopied
           dashboard_url: '/d/strait'
+      - alert: StraitTopicDeleted
+        expr: max by (flow) (strait_problem{code="topic_deleted"})
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A topic of {{ $labels.flow }} has vanished at the active cluster'
+          description: 'Only its copy is left. `strait status {{ $labels.flow }}` names the topic, and the command that restores it.'
+          runbook_url: docs/runbooks/alerts.md#straittopicdeleted
+          dashboard_url: '/d/strait'
+      # A first copy is expected to be far behind. If it stops, StraitReplicationStalled pages.
+      - alert: StraitFirstCopySlow
+        expr: max by (flow) (strait_problem{code="first_copy"})
+        for: 12h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The first copy of {{ $labels.flow }} has not ended after 12 hours'
+          description: 'Its topics are not protected until it ends. `strait status {{ $labels.flow }}` shows what is left.'
+          runbook_url: docs/runbooks/alerts.md#straitfirstcopyslow
+          dashboard_url: '/d/strait-flow'
       - alert: StraitGroupsNotSynced
         expr: max by (flow) (strait_problem{code="sync_failed", subject="groups"})
         for: 5m
@@ -295,8 +326,9 @@ groups:
           description: 'The daemon has restarted, or failed to answer Prometheus, more than twice within 15 minutes.'
           runbook_url: docs/runbooks/alerts.md#straitrestarting
           dashboard_url: '/d/strait'
+      # A flow that pads its remote partitions copies no records yet.
       - alert: StraitReplicationStalled
-        expr: (flow:strait_flow_lag_records:sum > 0 and flow:strait_flow_records:rate5m == 0) unless on (flow) strait_flow_state{state="paused"}
+        expr: (flow:strait_flow_lag_records:sum > 0 and flow:strait_flow_records:rate5m == 0) unless on (flow) strait_flow_state{state=~"paused|padding"}
         for: 5m
         labels:
           severity: critical

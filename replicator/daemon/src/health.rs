@@ -1,9 +1,11 @@
 //! Gathers the facts for the model of health from what the daemon already knows. `strait-health` has the rules.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_failover::aside::BlockingTransaction;
+use strait_failover::differences::State;
 use strait_failover::operation::{Operation, OperationKind, OperationState};
+use strait_failover::readiness::Readiness;
 use strait_health::facts::{Clients, Facts, Finding, FlowFacts, TopicFacts};
 use strait_health::{Health, RunningOperation, ShardFacts};
 use strait_replicator_core::copy::StateName;
@@ -124,6 +126,10 @@ impl HealthSource {
         (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.runs_elsewhere);
         (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
         facts.topics = topics(flow, status, rpo);
+        facts.drill_until_ms = self.failover.drills.isolated_until_ms(&status.id);
+        facts.rate_limit_bytes = Some(flow.rate_limit_at(unix_ms())).filter(|limit| *limit > 0);
+        (facts.bytes_per_second, facts.records_per_second) =
+            (status.bytes_per_second, status.records_per_second);
         if status.state == StateName::Paused && !flow.paused && flow.paused_topics.is_empty() {
             // These are still the positions at which the flow has rested.
             (facts.topics, facts.rpo_seconds) = Default::default();
@@ -133,8 +139,6 @@ impl HealthSource {
         facts.error = errors
             .find(|one| one.subject != Subject::Partition || !names_partitions)
             .map(|one| one.error.clone());
-        let orphans = status.not_copied.iter().filter(|one| one.state == TopicState::Orphaned);
-        facts.deleted_topics = orphans.map(|one| one.topic.clone()).collect();
         let uncopied = status.not_copied.iter().filter(|one| one.state.is_problem());
         facts.uncopied_topics = uncopied
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
@@ -178,6 +182,9 @@ impl HealthSource {
         facts.audit = audits.backlog(flow, &status.partitions);
         facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;
+        let instances =
+            operations.gateway(&status.id).into_iter().flatten().flat_map(|gateway| gateway.instances);
+        facts.gateway_seen_at_ms = instances.map(|instance| instance.seen_at_ms).max();
         facts.operation =
             operations.current(&status.id).filter(|one| !one.state.has_ended()).map(|one| running(flow, one));
         let moves = [flow.id(), flow.reversed().id()].map(|id| operations.latest(&id));
@@ -203,6 +210,8 @@ impl HealthSource {
                 *seconds = Some(seconds.map_or(unreported, |known| known.max(unreported)));
             }
         }
+        facts.deleted_topics =
+            readiness.iter().flat_map(|latest| deleted_topics(flow, status, latest)).collect();
         let readiness = readiness.filter(|latest| {
             moves.iter().flatten().all(|one| {
                 // A move checks the flow that its last step has started. A failure may be from before that start.
@@ -257,12 +266,34 @@ impl HealthSource {
     }
 }
 
-fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, TopicFacts> {
-    let policy = flow.policy().ok();
-    let is_own = |topic: &str| {
+/// Tells whether a topic has only Strait's own heartbeats or canary records.
+pub(crate) fn own_topics(flow: Option<&Flow>) -> impl Fn(&str) -> bool + use<> {
+    let policy = flow.and_then(|flow| flow.policy().ok());
+    move |topic| {
         is_canary_topic(topic) || policy.as_ref().is_some_and(|policy| policy.is_heartbeats_topic(topic))
-    };
-    let mut topics = BTreeMap::new();
+    }
+}
+
+/// Only `readiness` knows which deletions a person has accepted.
+fn deleted_topics(flow: &Flow, status: &FlowStatus, readiness: &Readiness) -> Vec<String> {
+    let orphans = status.not_copied.iter().filter(|one| one.state == TopicState::Orphaned);
+    let mut topics = Vec::from_iter(orphans.map(|one| one.topic.clone()));
+    if !topics.is_empty() {
+        let (is_own, selection) =
+            (own_topics(Some(flow)), flow.policy().ok().and_then(|policy| flow.selection(policy).ok()));
+        let accepted = readiness.differences.iter().filter(|one| one.state == State::Accepted);
+        let accepted = BTreeSet::from_iter(accepted.filter_map(|one| one.name.strip_prefix("topic/")));
+        topics.retain(|topic| {
+            let is_selected =
+                selection.as_ref().is_none_or(|selection| selection.selects(topic).is_selected());
+            is_selected && !is_own(topic) && !accepted.contains(topic.as_str())
+        });
+    }
+    topics
+}
+
+fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, TopicFacts> {
+    let (is_own, mut topics) = (own_topics(Some(flow)), BTreeMap::new());
     for partitions in status.partitions.chunk_by(|one, next| one.topic == next.topic) {
         let first = &partitions[0];
         if is_own(&first.topic) {
@@ -275,6 +306,9 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
             ..TopicFacts::default()
         });
         partitions.iter().for_each(|one| add_partition(topic, one));
+        let firsts = || partitions.iter().map(|one| one.is_first_copy);
+        topic.is_first_copy =
+            firsts().all(|first| first.is_some()) && firsts().any(|first| first == Some(true));
     }
     topics
 }

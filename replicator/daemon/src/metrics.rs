@@ -45,6 +45,7 @@ fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
     let whole = is_shared.then(|| source.judge_measured(&measured, now_ms, Scope::WholeFlow));
     health::collect_problems(&own, families);
     health::collect_verdicts(whole.as_ref().unwrap_or(&own), families);
+    health::collect_active_clusters(whole.as_ref().unwrap_or(&own), families);
     for MeasuredFlow { status: flow, counts, rpo, active } in measured {
         let topics = flow.topics();
         flow::collect(flow, topics.len(), families);
@@ -54,6 +55,9 @@ fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
         }
         if let Some(readiness) = failover.readiness.latest(&flow.id) {
             readiness::collect_costs(&readiness, families);
+            if !flow.is_resting() {
+                readiness::collect_differences(&readiness, families);
+            }
         }
         verification::collect(status, &flow.id, families);
         let (operation, drill) = (failover.operations.latest(&flow.id), failover.drills.last(&flow.id));

@@ -26,6 +26,13 @@ pub struct FlowFacts {
     /// Its state in REST.
     pub state: String,
     pub paused_until_ms: Option<i64>,
+    /// The planned end of a drill that has paused it.
+    pub drill_until_ms: Option<i64>,
+    /// The rate limit that is in force now, in bytes per second.
+    pub rate_limit_bytes: Option<u64>,
+    /// What it has copied in the last seconds.
+    pub bytes_per_second: f64,
+    pub records_per_second: f64,
     /// It is a way back that a move has started, so only a user can have paused it.
     pub is_started_way_back: bool,
     /// Other daemons run shards that these facts do not cover.
@@ -41,7 +48,7 @@ pub struct FlowFacts {
     pub error: Option<String>,
     /// Selected topics that have no remote topic, each with its state and the reason.
     pub uncopied_topics: Vec<(String, String, String)>,
-    /// The topics that its source no longer has, and whose copies remain.
+    /// The topics that its source no longer has, whose copies remain, and of which nobody has accepted that.
     pub deleted_topics: Vec<String>,
     /// The patterns that match no topic.
     pub idle_patterns: Vec<Finding>,
@@ -59,6 +66,8 @@ pub struct FlowFacts {
     pub recopyable_topics: Vec<String>,
     pub audit: AuditBacklog,
     pub clients: Clients,
+    /// When an instance of the pair's gateway last reported. `None` if the pair has no gateway, or if it was stopped in good order.
+    pub gateway_seen_at_ms: Option<i64>,
     /// The unfinished operation of either flow of its pair.
     pub operation: Option<RunningOperation>,
 }
@@ -89,6 +98,9 @@ pub struct TopicFacts {
     /// Those of them that continue if somebody accepts their loss, each with its state.
     #[serde(default)]
     pub acceptable_stops: Vec<(i32, String)>,
+    /// Its remote topic was empty when the flow began to copy it, and has not caught up yet.
+    #[serde(default)]
+    pub is_first_copy: bool,
     /// Another flow from the same source, along which the clients of this topic have left.
     #[serde(skip)]
     pub left_by: Option<String>,
@@ -142,6 +154,15 @@ impl Facts {
 }
 
 impl FlowFacts {
+    /// Begins a sentence. Nobody has configured a way back, so people do not know it by its id.
+    pub(crate) fn title(&self) -> String {
+        if self.is_way_back {
+            format!("The copy from {} to {}", self.source, self.target)
+        } else {
+            self.id.clone()
+        }
+    }
+
     pub(crate) fn is_paused(&self) -> bool {
         self.state == "paused"
     }

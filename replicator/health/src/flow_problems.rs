@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::copy::{STOPPED, STRAY_RECORDS, lag_seconds};
+use crate::copy::{STOPPED, STRAY_RECORDS};
 use crate::facts::{Facts, Finding, FlowFacts};
+use crate::lag::{self, Standstill};
 use crate::operation::RunningOperation;
 use crate::placement::Hop;
 use crate::problem::{Code, Problem};
 use crate::step::{NextStep, Section};
-use crate::text::{counted, duration, sentence};
+use crate::text::{counted, sentence};
 
 /// A timed pause that has not ended this long after its time counts as an indefinite one.
 const OVERDUE_MS: i64 = 60_000;
-/// The checks of readiness that only repeat, a few seconds later, what the facts say about losses and the audit.
-const REPEATING_CHECKS: [&str; 2] = ["losses", "other_writers"];
 
 /// What merely follows from an outage, a pause or a move is left out.
 pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
@@ -30,7 +29,9 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
     if flow.is_paused() && (is_moving || flow.paused_until_ms > Some(facts.now_ms - OVERDUE_MS)) {
         return problems;
     }
-    problems.extend(lag(flow, hop));
+    let drill = drill_until_ms(facts, flow).map(|until_ms| Standstill::Drill { until_ms });
+    let standstill = drill.or((has_outage || flow.is_paused()).then_some(Standstill::Other));
+    problems.extend(lag::problem(flow, hop, standstill));
     if has_outage {
         // A partition that had stopped before, or that has other offsets, matters most in a disaster.
         problems.extend(
@@ -39,56 +40,74 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
         );
         return problems;
     }
+    if drill.is_some() {
+        return problems;
+    }
     if flow.is_paused() {
         let message = format!(
             "{} is paused indefinitely, so new records at {} have no copy at {}.",
-            flow.id, hop.from, hop.to
+            flow.title(),
+            hop.from,
+            hop.to
         );
         problems.push(Problem::new(Code::FlowPaused, &flow.id, "", message, NextStep::resume(&flow.id)));
         return problems;
     }
     problems.extend(partitions(flow, hop).chain(error(flow)).chain(syncs(flow)));
+    problems.extend(deleted_topics(flow));
     if flow.operation.is_none() && !flow.is_copied_by_another() {
-        problems.extend(
-            flow.failed_checks
-                .iter()
-                .flatten()
-                .filter(|check| !REPEATING_CHECKS.contains(&check.subject.as_str()))
-                .map(|check| failed_check(flow, check)),
-        );
+        let checks =
+            flow.failed_checks.iter().flatten().filter(|check| !is_repeated(&check.subject, &problems));
+        let failed = Vec::from_iter(checks.map(|check| failed_check(flow, check)));
+        problems.extend(failed);
     }
     problems
 }
 
-fn lag(flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
-    let seconds = lag_seconds(flow, hop).filter(|seconds| *seconds > flow.rpo_target_seconds)?;
-    let advice = match flow.state.as_str() {
-        "throttled" => format!(
-            "Raise the brokers' quota, or the rate limit with `strait flow update {} --limit`.",
-            flow.id
+/// The drill that has paused the flow, unless it should have ended long ago.
+pub(crate) fn drill_until_ms(facts: &Facts, flow: &FlowFacts) -> Option<i64> {
+    flow.drill_until_ms.filter(|until_ms| flow.is_paused() && *until_ms > facts.now_ms - OVERDUE_MS)
+}
+
+/// Whether a check of readiness would only say again what the facts or another problem say.
+fn is_repeated(check: &str, problems: &[Problem]) -> bool {
+    let has = |codes: &[Code]| problems.iter().any(|problem| codes.contains(&problem.code));
+    match check {
+        // These follow the facts a few seconds later.
+        "losses" | "other_writers" => true,
+        "lag" => has(&[Code::RpoBreached, Code::FirstCopy]),
+        "partitions" => has(&[Code::PartitionStopped]),
+        _ => false,
+    }
+}
+
+fn deleted_topics(flow: &FlowFacts) -> Option<Problem> {
+    let (FlowFacts { id, source, target, .. }, (topic, others)) = (flow, flow.deleted_topics.split_first()?);
+    let message = match others.len() {
+        0 => format!("{source} no longer has the topic {topic}, but {target} still has its copy."),
+        more => format!(
+            "{source} no longer has the topic {topic}, nor {}, but {target} still has their copies.",
+            counted(more, "other topic")
         ),
-        _ => "Find the partitions that are behind.".to_owned(),
     };
-    let message = format!(
-        "{} is up to {} behind, and rpo_target_ms allows {} s.",
-        flow.id,
-        duration(seconds),
-        flow.rpo_target_seconds
+    // While clients are away, Strait deletes nothing at their home.
+    let prune = match flow.is_way_back {
+        true => String::new(),
+        false => format!("delete its copy with `strait repair prune {id} {topic}`, or "),
+    };
+    let advice = format!(
+        "If {topic} was deleted on purpose, {prune}keep the copy with `strait repair accept {id} topic/{topic}`. \
+         Otherwise restore the topic before an application creates it again."
     );
-    Some(Problem::new(
-        Code::RpoBreached,
-        &flow.id,
-        "",
-        message,
-        NextStep::show(advice, &flow.id, Section::Partitions),
-    ))
+    Some(Problem::new(Code::TopicDeleted, id, "", message, NextStep::restore(advice, id, topic)))
 }
 
 fn losses(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
     let id = &flow.id;
     let lost = flow.open_losses.iter().map(move |(reason, (ranges, topic))| {
         let message = format!(
-            "{id} has lost {} of offsets ({reason}), such as one of {topic}.",
+            "{} has lost {} of offsets ({reason}), such as one of {topic}.",
+            flow.title(),
             counted(ranges, "range")
         );
         let advice = format!(
@@ -98,7 +117,7 @@ fn losses(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
     });
     lost.chain(flow.open_differences.iter().map(move |(kind, (ranges, topic))| {
         let message = format!(
-            "The copy of {id} differs from its source in {} of offsets ({kind}), such as one of {topic}.",
+            "The copy at {} differs from {} in {} of offsets ({kind}), such as one of {topic}.", flow.target, flow.source,
             counted(ranges, "range")
         );
         let remedy = match kind.as_str() {
@@ -137,7 +156,7 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
         let reason = if detail.is_empty() || detail == state { String::new() } else { format!(": {detail}") };
         let message = format!(
             "{} has {} in the state {state}, such as {topic}-{partition}{reason}.",
-            flow.id,
+            flow.title(),
             counted(count, "partition")
         );
         let acceptable =
@@ -192,7 +211,7 @@ fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
     let all = flow.uncopied_topics.iter().map(|(topic, state, reason)| (state.as_str(), (topic, reason)));
     by_state(all).map(|(state, (count, (topic, reason)))| {
         let message =
-            format!("{} cannot copy {}, such as {topic}: {reason}.", flow.id, counted(count, "topic"));
+            format!("{} cannot copy {}, such as {topic}: {reason}.", flow.title(), counted(count, "topic"));
         Problem::new(
             Code::TopicNotCopied,
             &flow.id,
@@ -240,7 +259,7 @@ fn error(flow: &FlowFacts) -> Option<Problem> {
         ),
         _ => (Code::FlowError, flow.error.as_deref()?, "Look at the flow's errors."),
     };
-    let message = format!("{} is {}: {reason}.", flow.id, flow.state);
+    let message = format!("{} is {}: {reason}.", flow.title(), flow.state);
     Some(Problem::new(code, &flow.id, "", message, NextStep::show(advice, &flow.id, Section::Summary)))
 }
 
@@ -264,14 +283,17 @@ fn syncs(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
             Code::SyncFailed,
             &flow.id,
             kind,
-            format!("{} does not copy {what}: {error}.", flow.id),
+            format!("{} fails to sync {what}: {error}.", flow.title()),
             step,
         )
     })
 }
 
 fn failed_check(flow: &FlowFacts, Finding { subject, found, fix }: &Finding) -> Problem {
-    let message = format!("{} can't fail over, because the check {subject} fails: {found}.", flow.id);
+    let message = format!(
+        "{} is not ready for the clients of {}, because the check {subject} fails: {found}.",
+        flow.target, flow.source
+    );
     Problem::new(
         Code::NotReady,
         &flow.id,

@@ -7,12 +7,12 @@ use strum::IntoStaticStr;
 use utoipa::ToSchema;
 
 use crate::copy::{CopyState, Loss, TopicCopy};
-use crate::facts::{Facts, FlowFacts};
+use crate::facts::Facts;
 use crate::operation::RunningOperation;
 use crate::placement::Placement;
 use crate::problem::Problem;
 use crate::step::NextStep;
-use crate::text::counted;
+use crate::text::{counted, time};
 use crate::{flow_problems, moves};
 
 /// Whether the topics of a daemon's flows are protected.
@@ -135,7 +135,7 @@ impl Protection {
                 .or(operation.as_ref().map(RunningOperation::next_step)),
             operation,
             problems,
-            notes: notes(placement),
+            notes: notes(facts, placement),
         }
     }
 
@@ -180,25 +180,23 @@ fn verdict(
     }
 }
 
-fn notes(placement: &Placement<'_>) -> Vec<String> {
+fn notes(facts: &Facts, placement: &Placement<'_>) -> Vec<String> {
     let (hop, mut notes) = (&placement.own, Vec::new());
     if let Some(records @ 1..) = hop.opposite.and_then(|left| left.clients.unsent_records) {
         notes.push(format!(
             "A failover has left {} at {} that {} lacks. To produce them again when clients return, add `--unsent replay` to that move.", counted(records, "record"), hop.to, hop.from
         ));
     }
-    let unpaused = hop.flow.filter(|flow| !flow.is_paused());
-    if let Some(FlowFacts { id, deleted_topics, .. }) = unpaused
-        && let Some(topic) = deleted_topics.first()
-    {
-        notes.push(format!(
-            "{} has the copies of {} that {} no longer has, such as {topic}. If that is a mistake, run `strait repair restore {id} {topic}`.",
-            hop.to,
-            counted(deleted_topics.len(), "topic"),
-            hop.from
-        ));
+    if let Some(flow) = hop.flow.filter(|flow| flow.is_paused() && !hop.is_missing()) {
+        let of_drill = flow_problems::drill_until_ms(facts, flow).map(|until_ms| {
+            format!("A drill runs until {}, and has paused the copy to {}.", time(until_ms), hop.to)
+        });
+        let of_pause = flow
+            .paused_until_ms
+            .map(|until_ms| format!("{} is paused until {}.", flow.title(), time(until_ms)));
+        notes.extend(of_drill.or(of_pause));
     }
-    match unpaused {
+    match hop.flow.filter(|flow| !flow.is_paused()) {
         Some(flow) if flow.runs_elsewhere => notes.push(format!(
             "Other daemons run some or all of {}, and this one has no current report from them, so ask them too.",
             flow.id

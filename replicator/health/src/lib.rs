@@ -9,6 +9,8 @@ mod copy;
 mod flow_problems;
 // The answer.
 mod health;
+// Why a copy is further behind than its target allows.
+mod lag;
 // The problems and steps that follow from moves.
 mod moves;
 // An operation that has not ended.

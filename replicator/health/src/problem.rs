@@ -19,6 +19,7 @@ pub enum Code {
     SplitBrain,
     /// The subject is the cluster.
     ClusterDown,
+    GatewayDown,
     /// The subject is the active cluster.
     NoCopy,
     ActiveSideUnknown,
@@ -27,6 +28,9 @@ pub enum Code {
     FlowPaused,
     FlowFenced,
     FlowError,
+    /// The subject is the state of the topics.
+    TopicNotCopied,
+    TopicDeleted,
     RpoBreached,
     /// The subject is the reason in the ledger.
     RecordsLost,
@@ -35,10 +39,9 @@ pub enum Code {
     CopyDiffers,
     /// The subject is the pattern.
     IdlePattern,
-    /// The subject is the state of the topics.
-    TopicNotCopied,
     /// The subject is `groups`, `acls`, `client_quotas`, `scram_users` or `schemas`.
     SyncFailed,
+    FirstCopy,
     /// The subject is the check of readiness.
     NotReady,
 }
@@ -72,6 +75,7 @@ impl Code {
         match self {
             Self::SplitBrain
             | Self::ClusterDown
+            | Self::GatewayDown
             | Self::NoCopy
             | Self::PartitionStopped
             | Self::RpoBreached
@@ -85,7 +89,9 @@ impl Code {
             | Self::CopyDiffers
             | Self::IdlePattern
             | Self::TopicNotCopied
+            | Self::TopicDeleted
             | Self::SyncFailed
+            | Self::FirstCopy
             | Self::NotReady => Severity::Warning,
         }
     }

@@ -15,7 +15,7 @@ pub struct NextStep {
     pub flow: String,
     /// The destination of a move.
     pub to: Option<String>,
-    /// The topic whose losses `accept` accepts.
+    /// The topic to which `accept` or `restore` applies.
     #[serde(default)]
     pub topic: Option<String>,
     /// What `show` shows.
@@ -37,6 +37,10 @@ pub enum Action {
     Resume,
     /// Accepts the losses of a topic, and resumes the partitions that have stopped at one.
     Accept,
+    /// Gives the active cluster a deleted topic back.
+    Restore,
+    /// Removes the flow's rate limit.
+    RemoveLimit,
     /// It changes nothing.
     Show,
 }
@@ -53,6 +57,7 @@ pub enum Section {
     Groups,
     Losses,
     Readiness,
+    Differences,
     Operation,
 }
 
@@ -101,6 +106,16 @@ impl NextStep {
     pub(crate) fn accept(text: impl Into<String>, flow: &str, topic: &str) -> Self {
         let command = format!("strait repair accept {flow} {topic}");
         Self { topic: Some(topic.to_owned()), ..Self::new(text, Action::Accept, flow, command) }
+    }
+
+    pub(crate) fn restore(text: String, flow: &str, topic: &str) -> Self {
+        let command = format!("strait repair restore {flow} {topic}");
+        Self { topic: Some(topic.to_owned()), ..Self::new(text, Action::Restore, flow, command) }
+    }
+
+    pub(crate) fn remove_limit(flow: &str) -> Self {
+        let command = format!("strait flow update {flow} --limit 0");
+        Self::new("Raise the rate limit, or remove it.", Action::RemoveLimit, flow, command)
     }
 
     pub(crate) fn resume(flow: &str) -> Self {

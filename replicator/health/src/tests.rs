@@ -59,6 +59,36 @@ fn fall_behind(facts: &mut Facts) {
     (orders(facts).uncopied_records, orders(facts).rpo_seconds) = (Some(7), Some(90.0));
 }
 
+fn copy_first(facts: &mut Facts) {
+    fall_behind(facts);
+    (orders(facts).is_first_copy, facts.flows[0].records_per_second) = (true, 2.0);
+}
+
+fn limit_rate(facts: &mut Facts) {
+    (facts.flows[0].rate_limit_bytes, facts.flows[0].bytes_per_second) = (Some(5_000), 4_900.0);
+}
+
+fn drill(facts: &mut Facts) {
+    pause(facts);
+    facts.flows[0].drill_until_ms = Some(720_000);
+}
+
+fn silence_gateway(facts: &mut Facts) {
+    facts.flows[0].gateway_seen_at_ms = Some(530_000);
+}
+
+fn lose_records(facts: &mut Facts) {
+    facts.flows[0].open_losses.insert("retention_gap".into(), (1, "orders".into()));
+}
+
+fn delete_topic(facts: &mut Facts) {
+    facts.flows[0].deleted_topics.push("refunds".into());
+}
+
+fn fail_check(facts: &mut Facts, check: &str) {
+    facts.flows.last_mut().expect("a flow").failed_checks = Some(vec![Finding::new(check, "it is so", "")]);
+}
+
 fn fail_over(facts: &mut Facts) {
     pause(facts);
     facts.flows[0].clients = Clients { lacks_copy: true, moved_at_ms: Some(300_000), ..clients_at("west") };
@@ -162,6 +192,66 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             &[SyncFailed],
             "strait status east--west readiness",
         ),
+        (
+            &[fall_behind, |facts| fail_check(facts, "lag")],
+            Unprotected,
+            &[RpoBreached],
+            "strait status east--west partitions",
+        ),
+        (&[|facts| fail_check(facts, "lag")], AtRisk, &[NotReady], "strait status east--west readiness"),
+        (&[fall_behind, limit_rate], Unprotected, &[RpoBreached], "strait flow update east--west --limit 0"),
+        (
+            &[fall_behind, limit_rate, |facts| facts.flows[0].bytes_per_second = 100.0],
+            Unprotected,
+            &[RpoBreached],
+            "strait status east--west partitions",
+        ),
+        (
+            &[copy_first, |facts| fail_check(facts, "lag")],
+            Unprotected,
+            &[FirstCopy],
+            "strait status east--west topics",
+        ),
+        (&[copy_first, pause], Unprotected, &[FlowPaused, RpoBreached], "strait flow resume east--west"),
+        (
+            &[copy_first, |facts| {
+                let late = TopicFacts { is_first_copy: false, ..orders(facts).clone() };
+                facts.flows[0].topics.insert("payments".into(), late);
+            }],
+            Unprotected,
+            &[RpoBreached],
+            "strait status east--west partitions",
+        ),
+        (&[drill], Paused, &[], ""),
+        (&[drill, fall_behind], Unprotected, &[RpoBreached], "strait status east--west partitions"),
+        (
+            &[drill, |facts| facts.now_ms = 900_000],
+            Unprotected,
+            &[FlowPaused],
+            "strait flow resume east--west",
+        ),
+        (&[|facts| facts.flows[0].gateway_seen_at_ms = Some(595_000)], Protected, &[], ""),
+        (&[silence_gateway], AtRisk, &[GatewayDown], "strait status east--west summary"),
+        (
+            &[silence_gateway, lose_east],
+            Unprotected,
+            &[ClusterDown],
+            "strait move east--west --to west --accept-loss",
+        ),
+        (
+            &[lose_records, delete_topic],
+            AtRisk,
+            &[TopicDeleted, RecordsLost],
+            "strait repair restore east--west refunds",
+        ),
+        (
+            &[lose_records, |facts| {
+                facts.flows[0].uncopied_topics.push(("refunds".into(), "conflict".into(), String::new()))
+            }],
+            Unprotected,
+            &[TopicNotCopied, RecordsLost],
+            "strait status east--west topics",
+        ),
         (&[fail_task], AtRisk, &[FlowError], "strait status east--west readiness"),
         (&[fail_over, copy_back, fail_task], AtRisk, &[FlowError], "strait status east--west readiness"),
         (
@@ -237,6 +327,53 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
         let found = Vec::from_iter(set.problems.iter().map(|problem| problem.code));
         let step = set.next_step.as_ref().map_or("", |step| &step.command);
         assert_eq!((set.verdict, &found[..], step), (*verdict, *codes, *command), "case {number}");
+    }
+}
+
+#[test]
+fn a_message_names_the_cause_and_its_figures() {
+    let cases: &[(&[Change], &str)] = &[
+        (
+            &[fall_behind, limit_rate],
+            "east--west is up to 90 s behind, and rpo_target_ms allows 60 s. Its rate limit of 5000 bytes per second holds it back.",
+        ),
+        (
+            &[copy_first],
+            "east--west is making its first copy of 1 topic, with 7 records left, or about 4 s at the present rate.",
+        ),
+        (&[drill], "A drill runs until 1970-01-01T00:12:00Z, and has paused the copy to west."),
+        (
+            &[pause, |facts| facts.flows[0].paused_until_ms = Some(i64::MAX)],
+            "east--west is paused until 9999-12-31T23:59:59Z.",
+        ),
+        (&[delete_topic], "east no longer has the topic refunds, but west still has its copy."),
+        (
+            &[fail_over, copy_back, |facts| fail_check(facts, "groups")],
+            "east is not ready for the clients of west, because the check groups fails: it is so.",
+        ),
+        (
+            &[fail_over, copy_back, |facts| {
+                _ = facts.flows[1].failed_syncs.insert("acls".into(), "denied".into())
+            }],
+            "The copy from west to east fails to sync ACLs: denied.",
+        ),
+    ];
+    for (changes, expected) in cases {
+        let set = after(changes).remove(0);
+        let said = Vec::from_iter(set.problems.into_iter().map(|problem| problem.message).chain(set.notes));
+        assert_eq!(said, [*expected]);
+    }
+}
+
+#[test]
+fn a_first_copy_at_one_worker_does_not_excuse_the_lag_at_another() {
+    for (seconds, code) in [(1.0, Code::FirstCopy), (90.0, Code::RpoBreached)] {
+        let mut facts = Facts { flows: vec![flow("east", "west", ("orders", "orders"))], ..Facts::default() };
+        let mut reported = facts.clone();
+        copy_first(&mut reported);
+        orders(&mut facts).rpo_seconds = Some(seconds);
+        facts.flows[0].add_shards("worker-2", reported.flows.remove(0).into(), 0.0);
+        assert_eq!(Health::of(&facts).problems()[0].code, code);
     }
 }
 

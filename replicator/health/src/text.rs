@@ -1,5 +1,10 @@
 //! Numbers and sentences for people.
 
+use std::time::{Duration, UNIX_EPOCH};
+
+/// The last second of the year 9999, after which a time has too many digits.
+const LAST_SECOND: i64 = 253_402_300_799;
+
 pub(crate) fn counted(count: impl ToString, noun: &str) -> String {
     let count = count.to_string();
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
@@ -12,6 +17,11 @@ pub(crate) fn duration(seconds: f64) -> String {
         .find(|(unit, _)| seconds >= 2.0 * unit)
         .unwrap_or((1.0, "s"));
     format!("{} {name}", (seconds / unit).ceil())
+}
+
+pub(crate) fn time(at_ms: i64) -> String {
+    let since = Duration::from_secs((at_ms / 1_000).clamp(0, LAST_SECOND).unsigned_abs());
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + since).to_string()
 }
 
 /// Makes a sentence of a phrase that begins with an ordinary word.

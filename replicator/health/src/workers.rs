@@ -20,6 +20,8 @@ pub struct ShardFacts {
     failed_syncs: BTreeMap<String, String>,
     failing_task: Option<String>,
     #[serde(default)]
+    records_per_second: f64,
+    #[serde(default)]
     pub audit: AuditBacklog,
 }
 
@@ -33,7 +35,15 @@ impl ShardFacts {
 impl From<FlowFacts> for ShardFacts {
     fn from(flow: FlowFacts) -> Self {
         let FlowFacts {
-            state, mut topics, error, uncopied_topics, failed_syncs, failing_task, audit, ..
+            state,
+            mut topics,
+            error,
+            uncopied_topics,
+            failed_syncs,
+            failing_task,
+            records_per_second,
+            audit,
+            ..
         } = flow;
         let mut counts = BTreeMap::<&str, usize>::new();
         for (_, state, reason) in topics.values_mut().flat_map(|topic| &mut topic.troubled_partitions) {
@@ -43,7 +53,7 @@ impl From<FlowFacts> for ShardFacts {
                 "its worker shows the reason".clone_into(reason);
             }
         }
-        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, audit }
+        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, records_per_second, audit }
     }
 }
 
@@ -75,6 +85,7 @@ impl FlowFacts {
         self.failed_syncs.extend(shards.failed_syncs);
         self.failing_task =
             self.failing_task.take().or(shards.failing_task.map(|task| format!("{task} (on {worker})")));
+        self.records_per_second += shards.records_per_second;
         self.audit.unseen += shards.audit.unseen;
         self.audit.comparing += shards.audit.comparing;
     }
@@ -82,6 +93,10 @@ impl FlowFacts {
 
 impl TopicFacts {
     fn add(&mut self, other: Self, rpo_target_seconds: f64) {
+        // A part that is late for another reason must not hide behind a first copy.
+        let is_excused = |part: &Self| part.is_first_copy || part.rpo_seconds <= Some(rpo_target_seconds);
+        self.is_first_copy =
+            (self.is_first_copy || other.is_first_copy) && is_excused(self) && is_excused(&other);
         self.uncopied_records =
             self.uncopied_records.zip(other.uncopied_records).map(|(own, others)| own.saturating_add(others));
         self.rpo_seconds = match (self.rpo_seconds, other.rpo_seconds) {

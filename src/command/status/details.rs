@@ -28,7 +28,7 @@ pub(super) const FLOWS: Columns = Columns {
 
 const ERRORS: Columns = Columns::few(&["flow", "subject", "at_ms", "error"]);
 
-pub(super) fn time(ms: u64) -> String {
+fn time(ms: u64) -> String {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use strait_health::{Health, NextStep, Protection, Verdict};
 
-use super::details::{self, FLOWS, time};
+use super::details::{self, FLOWS};
 use crate::command::daemon::answers::configuration::Overrides;
 use crate::command::daemon::answers::flows::{Flow, Flows};
 use crate::command::daemon::{DaemonArguments, rows_of};
@@ -90,10 +90,7 @@ impl Overview {
     }
 
     fn notes(&self) -> Vec<String> {
-        let paused = self.flows.iter().filter(|flow| flow.shown_state() == "paused");
-        let pauses = paused
-            .filter_map(|flow| Some(format!("{} is paused until {}.", flow.id, time(flow.paused_until_ms?))));
-        let mut notes = distinct(self.sets().flat_map(|set| set.notes.iter().cloned()).chain(pauses));
+        let mut notes = distinct(self.sets().flat_map(|set| set.notes.iter().cloned()));
         if self.flows.is_empty() {
             notes.push("The replicator has no flow, so it protects nothing.".to_owned());
         }

@@ -1,6 +1,6 @@
 //! The model of health, on which the alerts rest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_health::Health;
 use strait_http::{Families, Kind};
@@ -17,6 +17,22 @@ pub(super) fn collect_problems(health: &Health, families: &mut Families) {
             "1 for each problem that `strait status` lists.",
             Kind::Gauge,
             &labels,
+            1.0,
+        );
+    }
+}
+
+/// A flow whose topics have moved one by one has both of its clusters.
+pub(super) fn collect_active_clusters(health: &Health, families: &mut Families) {
+    let active =
+        health.topic_sets.iter().filter_map(|set| Some((set.flow.as_str(), set.producers_at.as_deref()?)));
+    for (flow, cluster) in BTreeSet::from_iter(active) {
+        let help = "1 for the cluster at which the producers of the flow's topics work.";
+        families.add(
+            "strait_active_cluster",
+            help,
+            Kind::Gauge,
+            &[("flow", flow), ("cluster", cluster)],
             1.0,
         );
     }

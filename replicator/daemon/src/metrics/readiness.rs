@@ -1,5 +1,6 @@
 //! Whether flows can fail over, and what that would cost.
 
+use strait_failover::differences::State;
 use strait_failover::readiness::{Level, Readiness};
 use strait_http::{Families, Kind};
 use strait_replicator_flow::configuration::Detail;
@@ -25,6 +26,16 @@ pub(super) fn collect(readiness: &Readiness, detail: Detail, families: &mut Fami
             let help = "Records that a group would read again after a failover now.";
             families.add("strait_group_replay_records", help, Kind::Gauge, &labels, records as f64);
         }
+    }
+}
+
+/// The states in which a difference concerns a person.
+pub(super) fn collect_differences(readiness: &Readiness, families: &mut Families) {
+    for state in [State::Blocking, State::BlocksMove, State::Warning, State::Unknown, State::Accepted] {
+        let count = readiness.differences.iter().filter(|one| one.state == state).count();
+        let help = "Differences between the active cluster and its standby, up to 200 in each state.";
+        let labels = [("flow", readiness.flow.as_str()), ("state", state.into())];
+        families.add("strait_differences", help, Kind::Gauge, &labels, count as f64);
     }
 }
 

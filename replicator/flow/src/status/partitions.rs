@@ -77,6 +77,9 @@ pub struct PartitionStatus {
     /// The `delete.retention.ms` of a compacted topic, and where this daemon has begun to copy the partition.
     #[serde(skip)]
     pub compacted: Option<(i64, Began)>,
+    /// Whether it is still copying the backlog with which it began. `None` unless this daemon has begun with an empty remote partition.
+    #[serde(skip)]
+    pub is_first_copy: Option<bool>,
     /// A policy has stopped it at a loss, and it continues if somebody accepts that loss.
     #[serde(skip)]
     pub awaits_acceptance: bool,
@@ -113,6 +116,7 @@ impl PartitionStatus {
             compared_at_ms: None,
             map: None,
             compacted: None,
+            is_first_copy: None,
             awaits_acceptance: false,
         }
     }

@@ -350,6 +350,7 @@ impl CopiedPartition {
         status.target_offset = Some(self.replicator.position().target_offset);
         status.map = Some(self.replicator.map().outline(self.replicator.position().target_offset));
         status.compacted = self.assignment.delete_retention_ms.map(|retention_ms| (retention_ms, self.began));
+        status.is_first_copy = (self.began.cause == Beginning::Afresh).then_some(!self.caught_up.was_near);
         status.awaits_acceptance = AcceptedStop::of(&self.replicator).is_some();
         if let PartitionState::BlockedByTransaction { since_ms, .. } = state {
             let hidden_records = (self.source.high_watermark - self.source.end).max(0);

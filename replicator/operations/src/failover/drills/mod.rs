@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::FailoverContext;
 use super::operations::FailoverOperations;
 use super::readiness::Evaluations;
-use super::reports::{DRILL_REPORT, LAST_DRILL};
+use super::reports::{DRILL_REPORT, ISOLATION, LAST_DRILL};
 use super::verification::Verifications;
 use crate::control::{Author, ControlError};
 use crate::periodic::Periodic;
@@ -99,6 +99,11 @@ impl Drills {
     /// How the last drill of a flow ended.
     pub fn last(&self, flow: &str) -> Option<DrillResult> {
         self.context.control.intact_document(flow, LAST_DRILL)
+    }
+
+    /// The planned end of the drill that isolates a flow now.
+    pub fn isolated_until_ms(&self, flow: &str) -> Option<i64> {
+        Some(self.context.control.intact_document(flow, ISOLATION)?.until_ms)
     }
 
     /// Reports of a flow's drills, the newest first.
