@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::answers::CheckResult;
+use super::answers::{CheckResult, Problem};
 use super::deletions::is_held_back;
 use super::records::{doubled, lacking, missing};
 use super::reports::Reports;
@@ -14,14 +14,24 @@ use crate::history::{MISTYPED_PATTERN, Naming, Pair, Site};
 /// A record of a healthy partition arrives within this time, even after a wait for late requests.
 const COPY_TIME: Duration = Duration::from_secs(60);
 
-/// What `strait status` lists under "Needs attention". The checks of readiness are judged below, and a mistyped pattern rightly stays.
+/// What `strait status` lists under "Needs attention". The checks of readiness are judged below, and a mistyped pattern and a deleted
+/// topic rightly stay.
 fn listed_problem(facts: &Facts) -> Option<String> {
     let mut problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
     let is_true = |message: &str| {
         facts.late_writes_at.iter().any(|site| message.contains(&format!("have written at {site} since")))
     };
+    let is_deleted = |one: &Problem| {
+        let mut denials =
+            facts.logs.keys().map(|log| format!("{} no longer has the topic {},", log.site, log.name));
+        one.code == "topic_deleted" && !denials.any(|denial| one.message.starts_with(&denial))
+    };
     problems
-        .find(|one| !is_true(&one.message) && !["not_ready", "idle_pattern"].contains(&one.code.as_str()))
+        .find(|one| {
+            !is_true(&one.message)
+                && !is_deleted(one)
+                && !["not_ready", "idle_pattern"].contains(&one.code.as_str())
+        })
         .map(|one| one.message.clone())
 }
 

@@ -175,7 +175,7 @@ fn a_deleted_topic_is_orphaned_only_if_the_source_confirms_it() -> Result<()> {
     let mut setup = Setup::start()?;
     admin::delete(&setup.east.kafka, "orders")?;
     setup.wait_not_copied(&[("orders", "orphaned")])?;
-    setup.wait_exit("status --check", 0)?;
+    setup.wait_exit("status --check", 3)?;
 
     setup.east.delete_acls(&access_to("orders"))?;
     setup.wait_not_copied(&[("orders", "refused")])?;

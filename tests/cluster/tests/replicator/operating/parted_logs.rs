@@ -97,7 +97,7 @@ fn a_deleted_topic_is_restored_with_its_configs_and_groups() {
         admin::configure(&site.west, "east.orders", &[("segment.ms", "77777777")]).expect("configured");
         admin::delete(&site.east, "orders").expect("deleted");
         site.wait_for("status east--west topics --state orphaned -o csv", "orders,east.orders,orphaned");
-        site.wait_for("status -o json", "`strait repair restore east--west orders`");
+        site.wait_for("status -o json", "\"strait repair restore east--west orders\"");
         site.expect("repair recopy orders --yes", 4, &["`strait repair restore east--west orders`"]);
         site.expect("repair restore orders --dry-run -o csv", 0, &["orders,east.orders,10,0"]);
         assert!(!topic::names(&site.east).expect("topics").contains("orders"));
