@@ -10,6 +10,8 @@ use crate::{Failure, output};
 
 const NAME: &str = "strait-demo";
 const RUNNING: &str = "running.json";
+/// A folder with an empty file for each process that must stay down.
+const KEPT_DOWN: &str = "kept-down";
 
 /// Process ids by name, and the demo's own.
 #[derive(Default, Deserialize, Serialize)]
@@ -59,6 +61,7 @@ impl Folder {
             let message = format!("error: the demo would overwrite {path}; name another folder with --keep");
             return Err(Failure::WrongInput(message));
         }
+        self.let_all_start();
         let made = std::fs::create_dir_all(&self.path);
         made.map_err(|error| Failure::WrongInput(format!("error: {}: {error}", self.path.display())))
     }
@@ -69,11 +72,7 @@ impl Folder {
             true => std::fs::remove_file(self.path.join(RUNNING)),
             false => std::fs::remove_dir_all(&self.path),
         };
-        if let Err(error) = removed
-            && error.kind() != std::io::ErrorKind::NotFound
-        {
-            tracing::warn!(folder = %self.path.display(), %error, "failed to clean up the demo's folder");
-        }
+        warn_of_remains(removed, &self.path);
     }
 
     /// Says which processes run.
@@ -86,30 +85,74 @@ impl Folder {
         serde_json::from_slice(&std::fs::read(self.path.join(RUNNING)).ok()?).ok()
     }
 
-    /// SIGKILL for a process of the demo that runs in this folder.
-    pub(super) fn kill(&self, name: &str) -> Result<(), Failure> {
-        let running = self.running().filter(|running| is_running(running.demo));
-        let Some(running) = running else {
+    /// The id of a process of the demo that runs in this folder.
+    fn process(&self, name: &str) -> Result<u32, Failure> {
+        let Some(running) = self.running().filter(|running| is_running(running.demo)) else {
             let message = format!(
                 "error: no demo is running in {}; if it uses another folder, name that folder with --keep",
                 self.path.display()
             );
             return Err(Failure::WrongInput(message));
         };
-        let Some(id) = running.processes.get(name) else {
+        running.processes.get(name).copied().ok_or_else(|| {
             let names: Vec<&str> = running.processes.keys().map(String::as_str).collect();
-            let message = format!("error: {name}: expected {}", names.join(", "));
-            return Err(Failure::WrongInput(message));
-        };
+            Failure::WrongInput(format!("error: {name}: expected {}", names.join(", ")))
+        })
+    }
+
+    /// The file that keeps a process down for as long as it exists.
+    fn marker(&self, name: &str) -> PathBuf {
+        self.path.join(KEPT_DOWN).join(name)
+    }
+
+    pub(super) fn is_kept_down(&self, name: &str) -> bool {
+        self.marker(name).exists()
+    }
+
+    pub(super) fn let_all_start(&self) {
+        warn_of_remains(std::fs::remove_dir_all(self.path.join(KEPT_DOWN)), &self.path);
+    }
+
+    /// Sends SIGKILL.
+    pub(super) fn kill(&self, name: &str, stays_down: bool) -> Result<(), Failure> {
+        let (id, start) = (self.process(name)?, format!("`strait demo start {name}{}`", self.option()));
+        if self.is_kept_down(name) {
+            return Err(Failure::WrongInput(format!("error: {name} is already down; {start} starts it")));
+        }
+        if stays_down {
+            std::fs::create_dir_all(self.path.join(KEPT_DOWN))
+                .and_then(|()| std::fs::write(self.marker(name), ""))
+                .map_err(|error| Failure::Failed(error.into()))?;
+        }
         let killed = Command::new("kill").args(["-KILL", &id.to_string()]).status();
         match killed {
             Ok(status) if status.success() => {
-                let message = format!("{name} (process {id}) is killed; the demo starts it again");
-                Ok(output::print_line(&message)?)
+                let starter = if stays_down { start.as_str() } else { "the demo" };
+                Ok(output::print_line(&format!(
+                    "{name} (process {id}) is killed; {starter} starts it again"
+                ))?)
             }
             Ok(status) => Err(Failure::Failed(anyhow::anyhow!("kill {id}: {status}"))),
             Err(error) => Err(Failure::Failed(error.into())),
         }
+    }
+
+    /// Lets the demo start a process that is kept down.
+    pub(super) fn start(&self, name: &str) -> Result<(), Failure> {
+        self.process(name)?;
+        if !self.is_kept_down(name) {
+            return Ok(output::print_line(&format!("{name} is not kept down, so there is nothing to do"))?);
+        }
+        std::fs::remove_file(self.marker(name)).map_err(|error| Failure::Failed(error.into()))?;
+        Ok(output::print_line(&format!("the demo starts {name} again"))?)
+    }
+}
+
+fn warn_of_remains(removed: std::io::Result<()>, folder: &Path) {
+    if let Err(error) = removed
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        tracing::warn!(folder = %folder.display(), %error, "failed to clean up the demo's folder");
     }
 }
 

@@ -48,9 +48,17 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Kill a process of the running demo. The demo restarts it after a few seconds.
+    /// Kill a process of the running demo. The demo restarts it after a few seconds, unless you add --stay-down.
     Kill {
         /// The process to kill: east (the source broker), west (the target broker), strait (the replicator) or gateway.
+        name: String,
+        /// Keep the process down until you run `strait demo start`, which leaves you time to fail over.
+        #[arg(long)]
+        stay_down: bool,
+    },
+    /// Start a process again that `strait demo kill --stay-down` has killed.
+    Start {
+        /// The process to start: east, west, strait or gateway.
         name: String,
     },
 }
@@ -63,8 +71,10 @@ const SETTLE: Duration = Duration::from_secs(60);
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let folder = Folder::at(arguments.keep.clone());
-    if let Some(Action::Kill { name }) = &arguments.action {
-        return folder.kill(name);
+    match &arguments.action {
+        Some(Action::Kill { name, stay_down }) => return folder.kill(name, *stay_down),
+        Some(Action::Start { name }) => return folder.start(name),
+        None => {}
     }
     folder.claim()?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -104,6 +114,7 @@ async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
 
 /// The producer and the consumer need their cluster in order to finish, so a killed process still starts again.
 async fn stop_orders(orders: Orders, processes: &mut Processes) -> anyhow::Result<()> {
+    processes.let_all_start();
     let stopped = orders.stop();
     tokio::pin!(stopped);
     while timeout(LOOK_INTERVAL, &mut stopped).await.is_err() {
@@ -125,6 +136,7 @@ fn head(processes: &Processes, folder: &Folder) -> String {
              data in {data}\n\
              try `strait move --to west --yes --address {http}`\n\
              and `strait move --to east --yes --address {http}`\n\
+             to fail over, first run `strait demo kill east --stay-down{option}`\n\
              then press Ctrl+C for the final count\n"
         );
     }

@@ -1,4 +1,4 @@
-//! The demo's processes, each of this same program. One that ends is started again.
+//! The demo's processes, each of this same program. One that ends is started again, unless somebody keeps it down.
 
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
@@ -121,10 +121,10 @@ impl Processes {
 
     /// Starts processes again that ended some seconds ago.
     pub(super) fn keep_running(&mut self) -> anyhow::Result<()> {
-        let mut is_changed = false;
+        let (folder, mut is_changed) = (Folder::at(Some(self.folder.clone())), false);
         for process in &mut self.processes {
             match process.ended_at {
-                Some(ended_at) if ended_at.elapsed() >= AWAY => {
+                Some(ended_at) if ended_at.elapsed() >= AWAY && !folder.is_kept_down(process.name) => {
                     process.child = spawn(&process.arguments, &process.log)?;
                     process.ended_at = None;
                     is_changed = true;
@@ -142,6 +142,11 @@ impl Processes {
         if is_changed { self.write() } else { Ok(()) }
     }
 
+    /// From now on, no process is kept down.
+    pub(super) fn let_all_start(&self) {
+        Folder::at(Some(self.folder.clone())).let_all_start();
+    }
+
     /// Which of them run.
     pub(super) fn states(&self) -> String {
         let state = |process: &Process| match process.ended_at {
@@ -153,7 +158,7 @@ impl Processes {
 
     /// Ends all of them in good order, the brokers last.
     pub(super) fn stop(&mut self) {
-        for process in self.processes.iter_mut().rev() {
+        for process in self.processes.iter_mut().rev().filter(|process| process.ended_at.is_none()) {
             let _ = Command::new("kill").arg(process.child.id().to_string()).stderr(Stdio::null()).status();
             let begun = Instant::now();
             while matches!(process.child.try_wait(), Ok(None)) && begun.elapsed() < STOP_LIMIT {
