@@ -49,7 +49,7 @@ fn text(event: &Event) -> Html {
             @if method == "PATCH" && !keys.is_empty() { ": " code { (name(&keys.join(", "))) } } "."
             @if let Some(reason) = reason { p class="note" { (name(reason)) } }
         },
-        EventKind::Operation { kind, caller, cluster, result } => html! {
+        EventKind::Operation { kind, caller, cluster, result, reason } => html! {
             @let deed = match *kind {
                 "failover" => "failed over to",
                 "failback" => "failed back to",
@@ -57,7 +57,9 @@ fn text(event: &Event) -> Html {
                 _ => "moved clients to",
             };
             @if *result == "aborted" {
-                "The " (kind) " that " (name(caller)) " asked for was aborted."
+                "The " (kind) " that " (name(caller)) " asked for was aborted. "
+                a href=(flow_link(&event.flow, Section::Failover)) { "Report" }
+                @if !reason.is_empty() { p class="note brief" { (prose(reason)) } }
             } @else {
                 (name(caller)) " " (deed) " " strong { (name(cluster)) } ". "
                 a href=(flow_link(&event.flow, Section::Failover)) { "Result" } ": " (badge(result))
@@ -80,6 +82,7 @@ fn deed(method: &str, path: &str) -> Option<String> {
         ("POST", ["flows", _, "groups", group, "sync"]) => {
             return Some(format!("synced the group {}", decoded(group)?));
         }
+        ("POST", ["flows", _, "differences:accept"]) => "accepted a difference",
         ("POST", ["flows", _, "verify"]) => "started a verification",
         ("POST", ["flows", _, "verifications", _, "pause"]) => "paused a verification",
         ("POST", ["flows", _, "verifications", _, "resume"]) => "resumed a verification",
@@ -109,6 +112,7 @@ fn deed(method: &str, path: &str) -> Option<String> {
                 "limit" => "changed the rate limit of",
                 "recopy" => "started a new copy of",
                 "restore" => "restored the history of",
+                "accept" => "accepted the losses of",
                 "prune" => "deleted the copy of",
                 _ => return None,
             };

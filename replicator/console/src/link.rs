@@ -30,13 +30,14 @@ pub enum Section {
     Acls,
     Verification,
     Readiness,
+    Differences,
     Failover,
     Events,
     Settings,
 }
 
 impl Section {
-    pub(crate) const ALL: [Self; 12] = [
+    pub(crate) const ALL: [Self; 13] = [
         Self::Summary,
         Self::Topics,
         Self::Partitions,
@@ -46,6 +47,7 @@ impl Section {
         Self::Acls,
         Self::Failover,
         Self::Readiness,
+        Self::Differences,
         Self::Verification,
         Self::Events,
         Self::Settings,
@@ -56,7 +58,7 @@ impl Section {
         match self {
             Self::Summary | Self::Events => Self::Summary,
             Self::Topics | Self::Partitions | Self::Losses | Self::Configs | Self::Acls => Self::Topics,
-            Self::Failover | Self::Readiness | Self::Verification => Self::Failover,
+            Self::Failover | Self::Readiness | Self::Differences | Self::Verification => Self::Failover,
             Self::Groups | Self::Settings => self,
         }
     }
@@ -72,6 +74,7 @@ impl Section {
             Self::Acls => "ACLs",
             Self::Verification => "Verification",
             Self::Readiness => "Readiness",
+            Self::Differences => "Differences",
             Self::Failover => "Failover",
             Self::Events => "Events",
             Self::Settings => "Settings",

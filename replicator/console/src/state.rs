@@ -58,7 +58,9 @@ fn known(state: &str) -> Known {
         "unprotected" | "stopped" => (Tone::Bad, "", ""),
         "up" | "written" | "exact" => (Tone::Good, "", ""),
         "down" | "missing" | "differs" => (Tone::Bad, "", ""),
-        "unwanted" | "rough" => (Tone::Warning, "", ""),
+        "blocking" | "blocks_move" => (Tone::Bad, "", ""),
+        "lag" | "until_move" => (Tone::Busy, "", ""),
+        "unwanted" | "rough" | "outdated" => (Tone::Warning, "", ""),
         "draining" | "rebalancing" => (Tone::Busy, "", ""),
         "waiting" => (
             Tone::Busy,
@@ -88,7 +90,7 @@ fn known(state: &str) -> Known {
         "retention_gap" => (
             Tone::Bad,
             "The source deleted records before they were copied.",
-            "See the losses. Set on_retention_gap to continue to accept them.",
+            "Look at the losses, and then accept them.",
         ),
         "recreated" => (
             Tone::Bad,
@@ -98,12 +100,12 @@ fn known(state: &str) -> Known {
         "truncated" => (
             Tone::Bad,
             "One side lost records that were copied.",
-            "See the losses. Set on_truncated to continue to accept them.",
+            "Find out which cluster has lost records. Then restore or recopy the topic, or accept the loss.",
         ),
         "diverged" => (
             Tone::Bad,
             "The source's log changed below the offset that was already copied, or Strait cannot confirm how far it had copied.",
-            "See the losses. Set on_diverged to continue to accept them.",
+            "Restore or recopy the topic, or accept the loss.",
         ),
         "refused" => (
             Tone::Bad,

@@ -6,24 +6,24 @@ use crate::list::Query;
 
 /// A column; the first one names the row.
 #[derive(Clone, Copy)]
-pub(crate) struct Column {
-    title: &'static str,
+pub(crate) struct Column<'a> {
+    title: &'a str,
     class: &'static str,
     sort_key: Option<&'static str>,
 }
 
-impl Column {
+impl<'a> Column<'a> {
     /// Sentences or names, which take the whole width of a card.
-    pub(crate) const fn text(title: &'static str) -> Self {
+    pub(crate) const fn text(title: &'a str) -> Self {
         Self { title, class: "text", sort_key: None }
     }
 
     /// A word or two.
-    pub(crate) const fn short(title: &'static str) -> Self {
+    pub(crate) const fn short(title: &'a str) -> Self {
         Self { class: "short", ..Self::text(title) }
     }
 
-    pub(crate) const fn number(title: &'static str) -> Self {
+    pub(crate) const fn number(title: &'a str) -> Self {
         Self { class: "number", ..Self::text(title) }
     }
 
@@ -52,7 +52,7 @@ impl Column {
 /// With `list`, which is the path and the query of the page, the titles are links that sort the rows.
 pub(crate) fn table<const N: usize>(
     caption: &str,
-    columns: [Column; N],
+    columns: [Column<'_>; N],
     rows: impl IntoIterator<Item = [Html; N]>,
     list: Option<(&str, &Query)>,
 ) -> Html {

@@ -2,10 +2,10 @@
 
 use crate::pair::tests::{facts, standing};
 use crate::view::{
-    Acl, Check, Cluster, Config, Difference, Event, EventKind, Failover, Flow, FlowDetails, FlowError,
-    FlowForm, FormKey, Gateway, GatewayInstance, Group, GroupOffset, Input, Loss, NotCopied, Overview,
-    Partition, Point, Readiness, Replay, Report, ReportStep, Session, Setting, Standing, TopicRate,
-    Verification, Worker,
+    Abort, Acl, Check, Cluster, ClusterDifference, Config, Difference, Event, EventKind, Failover, Flow,
+    FlowDetails, FlowError, FlowForm, FormKey, Gateway, GatewayInstance, Group, GroupOffset, Input, Loss,
+    NotCopied, Overview, Partition, Point, Readiness, Replay, Report, ReportStep, Session, Setting, Standing,
+    TopicRate, Verification, Worker,
 };
 use crate::{Page, Query, Section, clusters, document, flow, form, group, overview, topic, workers};
 
@@ -37,7 +37,15 @@ fn hostile_standing() -> Standing {
     let mut facts = facts(HOSTILE, "west");
     facts.outages.insert(HOSTILE.to_owned(), HOSTILE.to_owned());
     facts.flows[0].clients.single_topics.insert(HOSTILE.to_owned());
-    Standing { bootstrap: [(HOSTILE.to_owned(), HOSTILE.to_owned())].into(), ..standing(&facts) }
+    let text = || HOSTILE.to_owned();
+    let abort = Abort {
+        flow: format!("{HOSTILE}--west"),
+        kind: "promote",
+        to: text(),
+        at_ms: NOW_MS,
+        reason: text(),
+    };
+    Standing { bootstrap: [(text(), text())].into(), aborts: vec![abort], ..standing(&facts) }
 }
 
 fn hostile_flow() -> Flow<'static> {
@@ -69,6 +77,7 @@ fn hostile() -> FlowDetails<'static> {
         keys: vec![text()],
     };
     let report = Report {
+        flow: text(),
         id: text(),
         kind: text(),
         summary: vec![("Reason", text())],
@@ -88,6 +97,13 @@ fn hostile() -> FlowDetails<'static> {
                 fix: format!("`{HOSTILE}`"),
             }],
             replay: vec![Replay { group: text(), records: None, reason: text() }],
+            differences: vec![ClusterDifference {
+                name: text(),
+                state: "warning",
+                found: text(),
+                fix: text(),
+                is_acceptable: true,
+            }],
             ..Readiness::default()
         }),
         failover: Failover {
@@ -123,6 +139,8 @@ fn hostile() -> FlowDetails<'static> {
             offsets: vec![GroupOffset { topic: text(), ..GroupOffset::default() }],
             ..Group::default()
         }],
+        groups_read_at_ms: Some(NOW_MS),
+        are_groups_old: false,
         is_synced_elsewhere: false,
         configs: vec![Config {
             topic: HOSTILE,
@@ -154,6 +172,7 @@ fn hostile() -> FlowDetails<'static> {
             last_offset: 2,
             is_open: true,
             skipped_by: Some((text(), text())),
+            saved_in: Some(text()),
             at_ms: NOW_MS,
         }],
         events: vec![
@@ -163,6 +182,14 @@ fn hostile() -> FlowDetails<'static> {
                 caller: text(),
                 cluster: text(),
                 result: "passed",
+                reason: String::new(),
+            }),
+            event(EventKind::Operation {
+                kind: "promote",
+                caller: text(),
+                cluster: text(),
+                result: "aborted",
+                reason: text(),
             }),
             event(EventKind::State { topic: Some(text()), from: "running", to: "refused", reason: text() }),
         ],

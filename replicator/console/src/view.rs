@@ -87,6 +87,21 @@ pub struct Standing {
     pub progress: BTreeMap<String, Progress>,
     /// The bootstrap servers of each cluster.
     pub bootstrap: BTreeMap<String, String>,
+    /// The newest operation of each pair, if it was aborted within the last hour.
+    pub aborts: Vec<Abort>,
+    /// By flow, the number of differences that applications would meet after a move.
+    pub differences: BTreeMap<String, usize>,
+}
+
+/// An operation that has not done what it was asked for.
+#[derive(Clone, Debug, Default)]
+pub struct Abort {
+    pub flow: String,
+    pub kind: &'static str,
+    /// The cluster to which it should have moved clients, or copied back.
+    pub to: String,
+    pub at_ms: i64,
+    pub reason: String,
 }
 
 /// How far an operation is.
@@ -117,6 +132,10 @@ pub struct FlowDetails<'a> {
     pub topic_history: Vec<Point>,
     /// Empty on pages that do not show them.
     pub groups: Vec<Group>,
+    /// When they were last read; None if this daemon has not read them yet.
+    pub groups_read_at_ms: Option<i64>,
+    /// The flow is paused as a whole, so it does not read them.
+    pub are_groups_old: bool,
     /// Why groups could not be read or synced.
     pub groups_error: Option<&'a str>,
     /// Another instance syncs groups, configs and ACLs, so what is known of them here is stale.
@@ -180,6 +199,8 @@ pub struct Failover {
 /// An operation or a drill.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
+    /// The flow of the pair that has it.
+    pub flow: String,
     pub id: String,
     /// Such as `promote` or `rehearse`.
     pub kind: String,
@@ -209,6 +230,22 @@ pub struct Readiness {
     pub drain_seconds: Option<f64>,
     /// The worst first.
     pub replay: Vec<Replay>,
+    /// The most urgent first.
+    pub differences: Vec<ClusterDifference>,
+    /// The number of differences that the list has no room for.
+    pub unlisted_differences: usize,
+}
+
+/// One thing that the standby does not hold as the active cluster does.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterDifference {
+    pub name: String,
+    pub state: &'static str,
+    pub found: String,
+    /// What to do; may be empty.
+    pub fix: String,
+    /// A person can accept it by its name.
+    pub is_acceptable: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -297,6 +334,9 @@ pub struct GroupOffset {
     pub topic: String,
     pub partition: i32,
     pub source_offset: i64,
+    /// The same place at the target.
+    pub translated_offset: Option<i64>,
+    /// What the group has committed at the target, as of the last sync.
     pub target_offset: Option<i64>,
     pub lag_records: Option<i64>,
     pub translation: &'static str,
@@ -331,6 +371,8 @@ pub struct Acl<'a> {
 /// A comparison of both sides.
 #[derive(Clone, Debug, Default)]
 pub struct Verification {
+    /// The flow of the pair that has it.
+    pub flow: String,
     pub id: String,
     /// `running`, `paused` or `failed`; once it is done, `passed`, `differs` or `incomplete`.
     pub state: &'static str,
@@ -373,6 +415,8 @@ pub struct Loss<'a> {
     pub is_open: bool,
     /// Who skipped these offsets, and why.
     pub skipped_by: Option<(String, String)>,
+    /// The topic of the target in which a move has saved these records.
+    pub saved_in: Option<String>,
 }
 
 /// What happened to a flow.
@@ -389,8 +433,8 @@ pub enum EventKind {
     State { topic: Option<String>, from: &'static str, to: &'static str, reason: String },
     /// Somebody changed something by the REST API, such as these keys of a flow.
     Call { caller: String, method: String, path: String, reason: Option<String>, keys: Vec<String> },
-    /// An operation towards this cluster has ended.
-    Operation { kind: &'static str, caller: String, cluster: String, result: &'static str },
+    /// An operation towards this cluster has ended. The reason is that of an abort.
+    Operation { kind: &'static str, caller: String, cluster: String, result: &'static str, reason: String },
 }
 
 /// A key of a flow's configuration.

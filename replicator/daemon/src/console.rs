@@ -33,7 +33,7 @@ use axum::routing::get;
 use strait_console::view::{FlowDetails, Overview, Partition, Session, Standing, Worker};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_http::{Caller, Role};
-use strait_replicator_core::copy::SUPERSEDED;
+use strait_replicator_core::copy::{SUPERSEDED, StateName};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::AuditLog;
@@ -42,7 +42,7 @@ use strait_replicator_operations::failover::verification::ListedLoss;
 use strait_replicator_operations::worker::WorkerRegistry;
 
 use crate::blocking::{Blocking, large_routes};
-use crate::health::HealthSource;
+use crate::health::{HealthSource, own_topics};
 use calls::Calls;
 use history::SharedHistory;
 
@@ -146,6 +146,10 @@ fn html(status: StatusCode, text: String) -> Response {
     (status, headers, text).into_response()
 }
 
+fn opposite<'a>(flow: &FlowStatus, flows: &'a [FlowStatus]) -> Option<&'a FlowStatus> {
+    flows.iter().find(|other| other.source == flow.target && other.target == flow.source)
+}
+
 impl Console {
     fn session(&self, Caller { name, role, .. }: Caller) -> Session {
         let need = self.daemon.need;
@@ -231,7 +235,7 @@ impl Console {
             }
             Page::Topic { flow, topic } => {
                 let status = find(flow)?;
-                let partitions = views::partitions(status, Some(topic));
+                let partitions = views::partitions(status, Some(topic), |_| false);
                 let details = self.details(status, &flows, Some(topic), partitions);
                 strait_console::topic(&details, topic, query, session)
                     .ok_or_else(|| format!("topic {topic} in flow {flow}"))
@@ -241,7 +245,12 @@ impl Console {
                 let found =
                     status.groups.status_of(group).ok_or_else(|| format!("group {group} in flow {flow}"))?;
                 let details = self.details(status, &flows, None, Vec::new());
-                Ok(strait_console::group(&details, &views::group_with_offsets(status, found), query, session))
+                Ok(strait_console::group(
+                    &details,
+                    &views::group_with_offsets(status, found, details.are_groups_old),
+                    query,
+                    session,
+                ))
             }
         }
     }
@@ -261,8 +270,11 @@ impl Console {
     ) -> FlowDetails<'a> {
         let mut details =
             FlowDetails { partitions, ..views::details(status, self.history.of_flow(&status.id, topic)) };
-        let opposite = flows.iter().find(|flow| flow.source == status.target && flow.target == status.source);
-        (details.opposite, details.standing) = (opposite.map(|flow| flow.id.clone()), self.standing(flows));
+        (details.opposite, details.standing) =
+            (opposite(status, flows).map(|flow| flow.id.clone()), self.standing(flows));
+        // A flow in which only every topic is paused has the same state, but keeps its partitions and reads its groups.
+        details.are_groups_old =
+            status.state == StateName::Paused && !self.daemon.status.has_partitions(&status.id);
         if self.daemon.health.control.wanted(&status.id).is_held {
             views::show_as_held(&mut details);
         }
@@ -288,18 +300,23 @@ impl Console {
         losses: &'a [ListedLoss],
     ) -> FlowDetails<'a> {
         let failover = &self.daemon.failover;
+        let pair = Vec::from_iter([status].into_iter().chain(opposite(status, flows)));
+        let desired = self.daemon.health.control.flow(&status.id);
+        let is_own = own_topics(desired.as_ref().map(|known| &known.flow));
         let has_partitions = matches!(section, Section::Topics | Section::Partitions);
-        let partitions = if has_partitions { views::partitions(status, None) } else { Vec::new() };
+        let partitions = if has_partitions { views::partitions(status, None, &is_own) } else { Vec::new() };
         let mut details = self.details(status, flows, None, partitions);
-        details.settings = self.daemon.health.control.flow(&status.id).as_ref().map(views::settings);
+        details.settings = desired.as_ref().map(views::settings);
         if section == Section::Summary {
             details.gateway = gateway::of_flow(failover, &status.id);
         }
         match section {
             Section::Summary | Section::Events => {
                 let calls = self.calls().events(details.now_ms);
-                details.events.extend(calls.into_iter().filter(|call| call.flow == status.id));
-                details.events.extend(reports::events(failover, status));
+                details
+                    .events
+                    .extend(calls.into_iter().filter(|call| pair.iter().any(|flow| flow.id == call.flow)));
+                details.events.extend(pair.iter().flat_map(|flow| reports::events(failover, flow)));
                 details.events.sort_by_key(|event| event.at_ms);
             }
             Section::Losses => {
@@ -308,13 +325,14 @@ impl Console {
                 for loss in &mut details.losses {
                     loss.skipped_by = calls.who_skipped(&status.id, loss);
                 }
+                reports::name_saved(failover, status, &mut details.losses);
             }
-            Section::Configs => details.configs = views::configs(status),
+            Section::Configs => details.configs = views::configs(status, &is_own),
             Section::Acls => details.acls = views::acls(status),
-            Section::Verification => details.verifications = verifications::of_flow(failover, &status.id),
-            Section::Failover => details.failover = reports::of_flow(failover, status),
-            Section::Groups => details.groups = views::groups(status),
-            Section::Readiness => {
+            Section::Verification => details.verifications = verifications::of_pair(failover, &pair),
+            Section::Failover => details.failover = reports::of_pair(failover, status, &pair),
+            Section::Groups => details.groups = views::groups(status, details.are_groups_old),
+            Section::Readiness | Section::Differences => {
                 details.readiness = failover.readiness.latest(&status.id).map(views::readiness)
             }
             Section::Topics | Section::Partitions | Section::Settings => {}
@@ -324,7 +342,13 @@ impl Console {
 
     fn standing(&self, flows: &[FlowStatus]) -> Standing {
         let clusters = self.daemon.status.cluster_statuses().into_iter();
+        let differences = flows.iter().filter(|flow| !flow.is_resting()).filter_map(|flow| {
+            let listed = self.daemon.failover.readiness.latest(&flow.id)?.differences;
+            Some((flow.id.clone(), listed.iter().filter(|one| one.outlasts_move()).count()))
+        });
         Standing {
+            aborts: flows.iter().filter_map(|flow| reports::abort(&self.daemon.failover, flow)).collect(),
+            differences: differences.collect(),
             health: self.daemon.health.judge(flows),
             progress: flows
                 .iter()

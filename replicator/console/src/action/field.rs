@@ -66,7 +66,7 @@ impl Kind {
             Self::Number => Some("[0-9]{1,18}"),
             Self::Numbers => Some("[0-9]{1,9}( *, *[0-9]{1,9})*"),
             Self::Minutes => Some("[0-9]{1,6}"),
-            Self::Percent => Some("[0-9]{1,3}(\\.[0-9]{1,4})?"),
+            Self::Percent => Some(r"100(\.0{1,4})?|(?=.*[1-9])[0-9]{1,2}(\.[0-9]{1,4})?"),
             Self::Position => Some(
                 "earliest|latest|[0-9]{1,18}|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\\.[0-9]+)?Z",
             ),
@@ -139,13 +139,18 @@ impl Field {
     fn text_input(&self, action: &str) -> Html {
         let id = format!("{action}-{}", self.name);
         let hint = format!("{id}-hint");
+        // Spaces alone would satisfy `required`, and are not sent.
+        let (pattern, demand) = match self.kind {
+            Kind::Text if self.is_required => (Some(r".*\S.*"), "Enter more than spaces."),
+            kind => (kind.pattern(), self.hint),
+        };
         let is_number = matches!(self.kind, Kind::Number | Kind::Minutes);
         html! {
             @if self.kind == Kind::OtherTopics { div class="picker" data-picker {} }
             div class="field" {
                 label for=(id) { (self.label) @if !self.is_required { span class="note" { " (optional)" } } }
                 input id=(id) name=(self.name) value=(self.value) data-kind=(self.kind.name()) data-option=(self.option)
-                    data-parameter[self.is_parameter] pattern=[self.kind.pattern()] required[self.is_required]
+                    data-parameter[self.is_parameter] pattern=[pattern] title=[pattern.and(Some(demand)).filter(|demand| !demand.is_empty())] required[self.is_required]
                     inputmode=[is_number.then_some("numeric")] maxlength=[(self.kind == Kind::Text).then_some(500)] autocomplete="off" spellcheck="false"
                     aria-describedby=[(!self.hint.is_empty()).then_some(&hint)];
                 @if !self.hint.is_empty() { p class="note" id=(hint) { (self.hint) } }

@@ -17,14 +17,30 @@ pub(crate) fn controls(flow: &Flow<'_>, limit: Option<&str>) -> Vec<Action> {
         let effect = "The flow reconnects and resumes exactly where it stopped.";
         actions.push(Action::of_flow(id, "restart", "Restart", effect));
     }
+    actions.push(limit_rate(id, limit.unwrap_or_default()));
+    actions
+}
+
+/// The field begins with the value `limit`.
+pub(super) fn limit_rate(flow: &str, limit: &str) -> Action {
     let hint = "0 is no limit, and 1000000 is 1 MB/s.";
     let bytes = Field::new("rate_limit_bytes", "Bytes per second", hint, Kind::Number, "--limit");
-    actions.push(Action {
-        fields: vec![bytes.required(limit.unwrap_or_default()), Field::reason(false)],
-        command: ["flow", "update", id].map(str::to_owned).to_vec(),
-        ..Action::of_flow(id, "limit", "Limit rate", "Limits how fast the flow reads from its source.")
-    });
-    actions
+    Action {
+        fields: vec![bytes.required(limit), Field::reason(false)],
+        command: ["flow", "update", flow].map(str::to_owned).to_vec(),
+        ..Action::of_flow(flow, "limit", "Limit rate", "Limits how fast the flow reads from its source.")
+    }
+}
+
+pub(crate) fn accept_difference(flow: &str, name: &str) -> Action {
+    let effect = "The difference stays listed, but no longer needs attention or holds up a move, until one of its values changes.";
+    let call = ("/v1/flows/{flow}/differences:accept", &[flow][..]);
+    Action {
+        id: format!("accept-{name}"),
+        object: name.to_owned(),
+        fields: vec![Field::new("name", "", "", Kind::Fixed, "").required(name), Field::reason(true)],
+        ..Action::new("Accept", effect, call, &["repair", "accept", flow])
+    }
 }
 
 pub(super) fn resume(flow: &str) -> Action {
@@ -69,7 +85,7 @@ pub(crate) fn sync_group(flow: &str, group: &str) -> Action {
 /// Starts a verification, or pauses or resumes the newest one.
 pub(crate) fn of_verification(flow: &str, newest: Option<&Verification>) -> Vec<Action> {
     let change = |verb, name: &str, effect| {
-        let id = newest.map_or("", |newest| newest.id.as_str());
+        let (flow, id) = newest.map_or((flow, ""), |newest| (newest.flow.as_str(), newest.id.as_str()));
         let route = format!("/v1/flows/{{flow}}/verifications/{{verification}}/{name}");
         let action = Action::new(verb, effect, (&route, &[flow, id]), &["flow", "verify", flow]);
         Action { has_dry_run: false, fixed_options: option(&format!("--{name}"), id), ..action }
@@ -85,7 +101,13 @@ pub(crate) fn of_verification(flow: &str, newest: Option<&Verification>) -> Vec<
                 Kind::Names,
                 "--topic",
             ),
-            Field::new("sample", "Percent of the records", "Empty: all records.", Kind::Percent, "--sample"),
+            Field::new(
+                "sample",
+                "Percent of the records",
+                "More than 0, and at most 100. Leave it empty to compare all records.",
+                Kind::Percent,
+                "--sample",
+            ),
         ],
         has_dry_run: false,
         ..Action::of_flow(flow, "verify", "Verify", effect)

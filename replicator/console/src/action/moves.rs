@@ -20,6 +20,8 @@ pub(crate) fn of_step(pair: &Pair<'_>, step: &NextStep) -> Option<Action> {
         (Step::Approve, _) => approve(pair, &step.flow),
         (Step::Resume, _) => flow::resume(&step.flow),
         (Step::Accept, _) => topic::accept(&step.flow, step.topic.as_deref()?),
+        (Step::Restore, _) => topic::restore(&step.flow, step.topic.as_deref()?),
+        (Step::RemoveLimit, _) => flow::limit_rate(&step.flow, "0"),
         _ => return None,
     };
     Some(Action { id: format!("next-{}", pair.id), is_next_step: true, ..action })
@@ -45,14 +47,12 @@ pub(crate) fn on_offer(pair: &Pair<'_>, extent: Extent) -> Vec<Action> {
     actions
 }
 
-/// Either cluster can be the one that survives an operation, or the right one if nobody knows where clients work. One that is down
-/// is offered only if there is no other.
-fn destinations<'a>(pair: &Pair<'a>) -> BTreeSet<&'a str> {
+/// Either cluster can be the one that survives an operation, or the right one if nobody knows where clients work. No move can open
+/// a cluster that is down.
+pub(crate) fn destinations<'a>(pair: &Pair<'a>) -> BTreeSet<&'a str> {
     let is_open = pair.operation().is_some() || pair.sets.iter().any(|set| set.consumers_at.is_none());
     let mut clusters = if is_open { BTreeSet::from(pair.clusters) } else { pair.standbys() };
-    if clusters.iter().any(|cluster| !pair.is_down(cluster)) {
-        clusters.retain(|cluster| !pair.is_down(cluster));
-    }
+    clusters.retain(|cluster| !pair.is_down(cluster));
     clusters
 }
 

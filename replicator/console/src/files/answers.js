@@ -5,6 +5,7 @@ import { element, prose } from './elements.js';
 const MOST_LINES = 20;
 
 const number = (value) => (value === null || value === undefined ? 'unknown' : Number(value).toLocaleString('en'));
+const time = (ms) => new Date(ms).toISOString().replace(/\.\d+/, '');
 const plain = (text) => text.replaceAll('`', '');
 
 function ofChange(change) {
@@ -13,7 +14,8 @@ function ofChange(change) {
   if (change.applied === 'flow_restart' && change.kind === 'changed') lines.push('The flow restarts, and resumes where it stopped.');
   for (const { key, from, to } of change.kind === 'deleted' ? [] : change.settings) {
     const before = change.kind === 'created' ? '' : `${JSON.stringify(from)} \u2192 `;
-    lines.push(`${key}: ${before}${JSON.stringify(to)}`);
+    if (key !== 'paused_until_ms') lines.push(`${key}: ${before}${JSON.stringify(to)}`);
+    else if (to) lines.push(`The flow resumes at ${time(to)}.`);
   }
   if (change.kind === 'created' && !change.topics) lines.push('Warning: the source did not answer, so the topics are not known.');
   if (change.kind === 'created' && change.topics?.added.length === 0) lines.push('Warning: no topic of the source matches.');
@@ -41,6 +43,9 @@ function ofDeletion({ topic, remote_topic, remote_offsets, source_offsets }) {
   return [`${remote_topic} is deleted at the target, offsets: ${number(remote_offsets)}`, ...copied];
 }
 
+/** Those of a drill. */
+export const failedSteps = (answer) => (answer.steps ?? []).filter((step) => step.has_passed === false);
+
 /** What was done, or would be. */
 export function linesOf(answer) {
   if ('remote_offsets' in answer) return [...ofRescue(answer), ...ofDeletion(answer)];
@@ -48,7 +53,7 @@ export function linesOf(answer) {
   if (answer.groups) return answer.groups.map(({ id, state, reason }) => `${id}: ${state.replaceAll('_', ' ')}${reason ? `, ${reason}` : ''}`);
   if (answer.workers) return answer.workers.map(({ worker, target, share_count }) => `Shards of ${worker} at ${target} until now: ${share_count}`);
   if (Array.isArray(answer.partitions)) return answer.partitions.map(ofPartition);
-  return (answer.steps ?? []).filter((step) => step.has_passed === false).map((step) => `Failed: ${step.name}: ${plain(step.found)}`);
+  return failedSteps(answer).map((step) => `${step.name}: ${plain(step.found)}`);
 }
 
 /** Shows a heading and lines; `tone` is a class for the heading. */

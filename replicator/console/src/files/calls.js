@@ -28,7 +28,7 @@ export async function problemOf(response) {
 export async function send({ method, path, body, tag = '' }) {
   const headers = { 'Content-Type': 'application/json', ...(tag && { 'If-Match': tag }) };
   const response = await ask(path, { method, body, headers });
-  if (!response.ok) throw new Error(await problemOf(response));
+  if (!response.ok) throw Object.assign(new Error(await problemOf(response)), { status: response.status });
   let answer = JSON.parse((await response.text()) || '{}');
   // A failover operation is followed on its page, where it can be approved and aborted.
   if (response.status !== 202 || answer.steps) return answer;

@@ -4,9 +4,9 @@ import { download } from './calls.js';
 import { copy } from './commands.js';
 import { onDialogInput, openDialog, submitDialog } from './dialogs.js';
 import { onFormInput, submitForm } from './form.js';
-import { announce, byId, filter, refresh, start } from './page.js';
+import { announce, askForToken, byId, filter, refresh, start } from './page.js';
 import { onSelect } from './selection.js';
-import { shareToken, signOut, token } from './token.js';
+import { couldBeToken, shareToken, signOut, token } from './token.js';
 
 document.documentElement.classList.add('has-script');
 
@@ -21,6 +21,12 @@ function onSignIn() {
   byId('token').reset();
   byId('token').hidden = true;
   refresh();
+}
+
+function signIn(text) {
+  if (!couldBeToken(text)) return askForToken('The token is wrong: a token has only ASCII letters, digits and punctuation.');
+  token.set(text);
+  onSignIn();
 }
 
 function onLink(link, event) {
@@ -54,10 +60,7 @@ document.addEventListener('submit', (event) => {
   if (form.matches('#flow-form')) submitForm(form, isDry);
   else if (form.closest('dialog')) submitDialog(form, isDry);
   else if (form.matches('[role=search]')) filter(form);
-  else {
-    token.set(byId('token-text').value.trim());
-    onSignIn();
-  }
+  else signIn(byId('token-text').value.trim());
 });
 
 // A browser can't point at a wrong value in a folded section.

@@ -1,6 +1,6 @@
 // The dialogs of actions: their command and call while somebody types, their preview, and the call itself.
 
-import { linesOf, report, reportPreview } from './answers.js';
+import { failedSteps, linesOf, report, reportPreview } from './answers.js';
 import { failureOf, send } from './calls.js';
 import { option, quoted } from './commands.js';
 import { element } from './elements.js';
@@ -104,7 +104,8 @@ function reflect(form) {
   repeatCommand(form);
   const calls = callsOf(form, false).map(({ method, path, body }) => `${method} ${path}${body === '{}' ? '' : `\n${body}`}`);
   form.querySelector('[data-call]').textContent = calls.join('\n');
-  const [confirmation, loses] = [form.querySelector('[data-expects]'), form.elements.accept_loss?.checked ?? 'loses' in form.dataset];
+  const confirmation = form.querySelector('[data-expects]');
+  const loses = form.elements.unsent?.value === 'drop' || (form.elements.accept_loss?.checked ?? 'loses' in form.dataset);
   form.querySelector('[data-confirmation]')?.toggleAttribute('hidden', !loses);
   form.querySelector('[value=do]').classList.toggle('danger', loses);
   const isConfirmed = !loses || confirmation.value.trim() === confirmation.dataset.expects;
@@ -131,7 +132,7 @@ async function preview(form, result, isCurrent) {
   delete form.dataset.previewed;
   const answers = await sendAll(calls, true);
   const [answer] = answers;
-  const plan = 'way_back' in answer && (await previewOfPlan(answer, Boolean(form.elements.topics?.value.trim())));
+  const plan = 'way_back' in answer && (await previewOfPlan(answer, Boolean(form.elements.topics?.value.trim()), form.elements.unsent?.value));
   if (!isCurrent()) return;
   if (plan) result.replaceChildren(...plan);
   else reportPreview(result, linesOfAll(calls, answers));
@@ -143,10 +144,13 @@ async function carryOut(form) {
   const calls = callsOf(form, false);
   const answers = await sendAll(calls, false);
   const [answer] = answers;
+  const [title, lines] = [form.querySelector('h2').textContent, linesOfAll(calls, answers)];
+  // Closing the dialog scrolls back to its button, so the announcement comes afterwards.
+  form.closest('dialog').close();
   // The page itself shows how an operation gets on, and how it ends.
   if ('waits_for' in answer) byId('done').replaceChildren();
-  else announce(`${answer.ended_at_ms === null ? 'Started' : 'Done'}: ${form.querySelector('h2').textContent}`, linesOfAll(calls, answers));
-  form.closest('dialog').close();
+  else if (failedSteps(answer).length) announce(`Failed: ${title}`, lines, 'error');
+  else announce(`${answer.ended_at_ms === null ? 'Started' : 'Done'}: ${title}`, lines);
   selected.clear();
   if (answer.kind === 'deleted') location.assign('/');
   else await refresh();

@@ -3,11 +3,14 @@
 import { linesOf, report, reportPreview } from './answers.js';
 import { failureOf, send } from './calls.js';
 import { option, quoted } from './commands.js';
+import { element } from './elements.js';
 import { byId } from './page.js';
 import { loadPicker } from './picker.js';
 
 /** The keys that make up a flow's id. */
 const ENDS = ['source', 'target'];
+/** The status of a change whose `If-Match` no longer holds. */
+const OUTDATED = 412;
 
 /** For each kind of field its value as JSON. Numbers stay text, because they may have more digits than a number here. */
 const JSON_OF = {
@@ -71,6 +74,11 @@ export function onFormInput(form, input) {
   form.querySelector('[value=do]').disabled = !form.dataset.previewed || 'waiting' in form.dataset;
 }
 
+function offerReload(result) {
+  report(result, 'Not done: The flow was changed meanwhile. Reload the form to see its current settings, and enter your changes again.', [], 'error');
+  result.append(element('button', { type: 'button', onclick: () => location.assign(location.pathname) }, 'Reload'));
+}
+
 export async function submitForm(form, isDry) {
   const { method, path, tag } = form.dataset;
   const [body, result] = [bodyOf(form), form.querySelector('[data-result]')];
@@ -88,7 +96,8 @@ export async function submitForm(form, isDry) {
     reportPreview(result, linesOf(answer));
     if (body !== '{}') form.dataset.previewed = body;
   } catch (error) {
-    report(result, failureOf(error, isDry), [], 'error');
+    if (error.status === OUTDATED) offerReload(result);
+    else report(result, failureOf(error, isDry), [], 'error');
   }
   delete form.dataset.waiting;
   onFormInput(form);

@@ -73,12 +73,12 @@ function say(id, text) {
   if (byId(id).textContent !== text) byId(id).textContent = text;
 }
 
-function askForToken(problem) {
+export function askForToken(problem) {
   content.replaceChildren();
   byId('session').replaceChildren();
   byId('token').hidden = false;
   byId('sign-out').hidden = true;
-  say('token-problem', token.get() ? problem : '');
+  say('token-problem', problem);
   token.forget();
   byId('token-text').focus();
 }
@@ -99,7 +99,7 @@ export async function refresh() {
     const isPage = response.headers.get('Content-Type')?.startsWith('text/html');
     const text = await (isPage ? response.text() : problemOf(response));
     if (own !== newest || isBusy()) return;
-    if (response.status === 401) askForToken(text);
+    if (response.status === 401) askForToken(token.get() ? text : '');
     else if (isPage) show(text);
     say('connection', isPage || response.status === 401 ? '' : text);
     byId('sign-out').hidden = !token.get();
@@ -125,6 +125,7 @@ let doneTimer;
 /** Says for a while what was done. */
 export function announce(heading, lines, tone) {
   report(byId('done'), heading, lines, tone);
+  byId('done').scrollIntoView({ block: 'nearest' });
   clearTimeout(doneTimer);
   doneTimer = setTimeout(() => byId('done').replaceChildren(), DONE_MS);
 }

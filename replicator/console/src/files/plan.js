@@ -21,10 +21,17 @@ import { element, plural, prose } from './elements.js';
  * @property {string} to
  * @property {string[]} losses
  * @property {{ id: string, state: string, topics: string[] }[] | null} groups
+ * @property {number | null} [lag_seconds]
+ * @property {number | null} [rate_limit_bytes]
+ * @property {boolean} [has_unsent]
+ * @property {number | null} [unsent_records]
+ * @property {string[]} [own_topics]
  */
 
 /** Longer lists of names are folded. */
 const MOST_UNFOLDED = 12;
+/** Producers notice a move that has to wait for a copy which is this far behind. */
+const NOTICEABLE_LAG_SECONDS = 5;
 
 /**
  * @param {string} source
@@ -60,6 +67,11 @@ const stepTexts = (source, target) => ({
   copy_canary: 'Send a test record through the flow',
   write_canary: 'Write a test record at the new side',
   await_clients: 'Wait for clients at the new side',
+  prepare_gateways: 'Tell the gateway that a move begins',
+  hold_gateways: 'Let the gateway hold new writes',
+  carry_clients: "Hand the groups and transactional ids of the gateway's clients to the new side",
+  switch_gateways: 'Switch the gateway to the new side',
+  release_gateways: 'Let the gateway forward what it has held',
 });
 
 /** @param {string} name */
@@ -82,19 +94,45 @@ function part(noun, list, open) {
 const names = (noun, all) => part(noun, element('ul', { className: 'names' }, ...all.map((name) => element('li', {}, name))), all.length <= MOST_UNFOLDED);
 
 /**
+ * @param {'good' | 'warning' | 'bad'} tone
+ * @param {string} title
+ * @param {string[]} sentences
+ */
+const notice = (tone, title, ...sentences) =>
+  element('div', { className: `outcome ${tone}` }, element('strong', {}, title), sentences.length ? element('p', {}, ...prose(sentences.join(' '))) : '');
+
+/**
  * @param {Plan} plan
  * @param {Stakes} stakes
  * @param {boolean} isPartial
  */
-function outcome({ kind, refused }, { from, to, losses }, isPartial) {
+function outcome({ kind, refused, steps }, { from, to, losses, lag_seconds: lag, rate_limit_bytes: limit }, isPartial) {
   if (kind === 'failover') {
     const lost = losses.join(', and ') || 'an unknown number of records';
-    const scope = isPartial ? ' This figure includes the topics that stay.' : '';
-    const note = `If ${from} returns with records that ${to} lacks, you decide what becomes of them when you move back.${scope}`;
-    return [element('div', { className: 'outcome bad' }, element('strong', {}, `This move would lose ${lost}.`), element('p', {}, note))];
+    const note = `If ${from} returns with records that ${to} lacks, you decide what becomes of them when you move back.`;
+    return [notice('bad', `This move would lose ${lost}.`, note, ...(isPartial ? ['This figure includes the topics that stay.'] : []))];
   }
-  const text = kind === 'reverse' ? `Clients stay at ${to}.` : `This is a planned move: no record that ${from} has accepted is lost.`;
-  return refused ? [] : [element('div', { className: 'outcome good' }, element('strong', {}, text))];
+  if (kind === 'reverse') return refused ? [] : [notice('good', `Clients stay at ${to}.`)];
+  const promise = `This is a planned move: no record that ${from} has accepted is lost.`;
+  if (!lag || lag < NOTICEABLE_LAG_SECONDS) return refused ? [] : [notice('good', promise)];
+  const wait = `Producers must wait until it has caught up${steps.includes('hold_gateways') ? ', and Strait aborts the move if the gateway has to hold them for too long' : ''}.`;
+  const cause = limit ? [`The flow has a rate limit of ${plural(limit, 'byte')} per second, so raise that first.`] : [];
+  return [notice('warning', `The copy is ${plural(Math.ceil(lag), 'second')} behind.`, wait, ...cause, ...(refused ? [] : [promise]))];
+}
+
+/**
+ * What the move does with the records that an earlier failover has left at its destination.
+ * @param {Plan} plan
+ * @param {Stakes} stakes
+ * @param {string} choice
+ */
+function fateOfUnsent({ kind, refused }, { from, to, has_unsent: hasUnsent, unsent_records: count }, choice) {
+  if (refused || !hasUnsent || !['promote', 'failback'].includes(kind)) return [];
+  const records = `${count ? plural(count, 'record') : 'the records'} that only ${to} has`;
+  if (choice === 'replay') return [notice('warning', `It replays ${records}.`, `Strait produces them at ${from}, behind the newer records, so groups read them out of order.`)];
+  const unread = 'Groups that have read newer records never read them.';
+  if (choice === 'drop') return [notice('bad', `It gives up ${records}.`, unread, 'Strait does not make sure that they are saved.')];
+  return [notice('warning', `It leaves aside ${records}.`, unread, `Strait saves them at ${from}, in topics whose names end in \`.unsent\`.`)];
 }
 
 /** @param {Plan} plan */
@@ -130,10 +168,11 @@ async function stakesOf({ flow, kind }) {
 /**
  * @param {Plan} plan
  * @param {boolean} isPartial Only some topics move.
+ * @param {string} unsent The value of `--unsent`, if one is chosen.
  */
-export async function previewOfPlan(plan, isPartial) {
+export async function previewOfPlan(plan, isPartial, unsent) {
   const [stakes, isBack] = [await stakesOf(plan), plan.kind === 'failback'];
-  const topics = plan.topics.filter(({ source }) => !source.startsWith('__strait_canary.'));
+  const topics = plan.topics.filter(({ source, target }) => !source.startsWith('__strait_canary.') && !stakes.own_topics?.includes(isBack ? target : source));
   const moving = new Map(topics.map(({ source, target }) => (isBack ? [target, source] : [source, target])));
   const groups = stakes.groups
     ?.filter((group) => !isPartial || group.topics.some((topic) => moving.has(topic)))
@@ -144,8 +183,9 @@ export async function previewOfPlan(plan, isPartial) {
   );
   const refusal = plan.refused?.replace(/ \(estimate: .*\)(?=\. )/, '');
   return [
-    ...(refusal ? [element('div', { className: 'outcome bad' }, element('strong', {}, 'It would not begin'), element('p', {}, ...prose(refusal)))] : []),
+    ...(refusal ? [notice('bad', 'It would not begin', refusal)] : []),
     ...outcome(plan, stakes, isPartial),
+    ...fateOfUnsent(plan, stakes, unsent),
     ...warnings(plan),
     names('topic', [...moving].map(([before, after]) => (before === after ? before : `${before} \u2192 ${after}`))),
     ...(plan.kind === 'reverse' ? [] : [groups ? names('group', groups) : element('p', {}, 'This daemon does not know the groups.')]),

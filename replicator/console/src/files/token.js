@@ -14,6 +14,12 @@ function keep(text) {
   sessionStorage.setItem(KEY, text);
 }
 
+/**
+ * A browser throws instead of sending most other characters in a header.
+ * @param {string} text
+ */
+export const couldBeToken = (text) => /^[ -~]+$/.test(text);
+
 export const token = {
   get: () => ((sessionStorage.getItem(SIGNED_OUT) ?? '') === lastSignOut() ? sessionStorage.getItem(KEY) : null),
   /** @param {string} text */

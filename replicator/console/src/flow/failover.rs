@@ -47,9 +47,9 @@ pub(super) fn content(details: &FlowDetails<'_>, pair: Option<&Pair<'_>>, sessio
 
 /// `resource` is where the REST API has them.
 fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Html {
-    let flow = details.flow.id;
     html! {
         @for report in reports {
+            @let flow = &report.flow;
             @let path = format!("/v1/flows/{}/{resource}/{}", encoded(flow), encoded(&report.id));
             details class="report" id={ (resource) "-" (report.id) } {
                 summary { (title(report, details.now_ms)) }
@@ -65,7 +65,7 @@ fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Htm
 }
 
 fn title(report: &Report, now_ms: i64) -> Html {
-    html! { (time(report.started_at_ms, now_ms)) " " strong { (report.kind) } " " (badge(report.state)) }
+    html! { (time(report.started_at_ms, now_ms)) " " strong { (report.kind) } " " (badge(report.state)) " " span class="note" { (name(&report.flow)) } }
 }
 
 fn body(report: &Report) -> Html {

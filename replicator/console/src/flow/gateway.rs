@@ -1,5 +1,7 @@
 //! The instances of the pair's gateway, and their clients.
 
+use std::cmp::Reverse;
+
 use maud::{Html, html};
 
 use crate::format::{UNKNOWN, count, name, plural, prose, time};
@@ -24,9 +26,28 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Html {
             @match gateway {
                 Ok(gateway) => {
                     p { "Its active cluster is " strong { (name(&gateway.cluster)) } ". " (of_phase(gateway.phase)) }
-                    (table("Gateway instances", COLUMNS, gateway.instances.iter().map(|one| row(details, one)), None))
+                    (instances(details, &gateway.instances))
                 }
                 Err(reason) => p class="error" { "The gateway's state is unknown: " (prose(reason)) },
+            }
+        }
+    }
+}
+
+/// Each crash leaves a silent instance behind for a while, so those are folded if another one reports.
+fn instances(details: &FlowDetails<'_>, all: &[GatewayInstance]) -> Html {
+    let (mut silent, reporting): (Vec<_>, Vec<_>) = all.iter().partition(|instance| instance.is_silent);
+    silent.sort_by_key(|instance| Reverse(instance.seen_at_ms));
+    let list = |caption, some: &[&GatewayInstance]| {
+        table(caption, COLUMNS, some.iter().map(|one| row(details, one)), None)
+    };
+    html! {
+        @if reporting.is_empty() {
+            (list("Gateway instances", &silent))
+        } @else {
+            (list("Gateway instances", &reporting))
+            @if !silent.is_empty() {
+                details id="silent-instances" { summary { (plural(silent.len(), "silent instance")) } (list("Silent instances", &silent)) }
             }
         }
     }

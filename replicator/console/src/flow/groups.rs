@@ -43,19 +43,20 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
             cell(count(group.partition_count)),
         ]
     });
+    let sync = (!details.are_groups_old).then(|| action::flow::sync_groups(details.flow.id));
     html! {
         section aria-labelledby="groups" {
             div class="heading" {
                 h2 id="groups" { "Groups" }
-                (toolbar("Group actions", &[action::flow::sync_groups(details.flow.id)], session))
+                (toolbar("Group actions", sync.as_slice(), session))
             }
-            (super::elsewhere(details))
+            (super::age_of_groups(details))
             @if let Some(error) = details.groups_error { p class="error" { (prose(error)) } }
             @if !groups.is_empty() {
                 (listed.filter(path, query, "Groups"))
                 (table("Consumer groups", COLUMNS, rows, Some((path, query))))
                 (listed.pager(path, query))
-            } @else if details.groups_error.is_none() && !details.is_synced_elsewhere && !details.flow.is_held() {
+            } @else if details.groups_error.is_none() && !details.is_synced_elsewhere && details.groups_read_at_ms.is_some() {
                 p class="empty" { "No groups have committed offsets of copied topics." }
             }
         }

@@ -55,6 +55,11 @@ fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Html; 5] {
         html! {
             (badge(loss.reason))
             @if loss.is_open { p class="note" { "Nobody has accepted it yet." } }
+            @if let Some(topic) = &loss.saved_in {
+                p class="note" { "A failover left these records unsent. They are saved in " (name(topic)) " at " (name(details.flow.target)) "." }
+            } @else if loss.reason == "unsent" {
+                p class="note" { "A failover left these records unsent. They are still in the log at " (name(details.flow.source)) "." }
+            }
             @match &loss.skipped_by {
                 Some((caller, reason)) => p class="note" { "Skipped by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
                 None if loss.reason == "skipped" => p class="note" { "The audit log does not say by whom." },

@@ -16,6 +16,8 @@ mod acls;
 mod verification;
 // Whether it can fail over.
 mod readiness;
+// What the standby does not hold as the active cluster does.
+mod differences;
 // Operations and drills.
 mod failover;
 // The gateway's instances and their clients.
@@ -28,7 +30,7 @@ mod summary;
 use maud::{Html, html};
 
 use crate::events;
-use crate::format::{count, name};
+use crate::format::{count, name, time};
 use crate::link::{Section, flow as link};
 use crate::list::Query;
 use crate::pair::{Extent, Pair, banner, card};
@@ -53,7 +55,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query
             _ => (banner(pair.as_ref(), &path, session)),
         }
         @if flow.is_held() && section != Section::Failover { (explanation(flow.state)) }
-        @if flow.is_held() && matches!(section, Section::Partitions | Section::Groups | Section::Configs | Section::Acls) {
+        @if flow.is_held() && matches!(section, Section::Partitions | Section::Configs | Section::Acls) {
             p class="warning" { "This list dates from when the flow last ran, and so do its errors." }
         }
         @match section {
@@ -66,6 +68,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query
             Section::Acls => (acls::content(details, &path, query)),
             Section::Verification => (verification::content(details, session)),
             Section::Readiness => (readiness::content(details)),
+            Section::Differences => (differences::content(details, &path, query, session)),
             Section::Failover => (failover::content(details, pair.as_ref(), session)),
             Section::Events => {
                 section aria-labelledby="events" {
@@ -109,6 +112,20 @@ fn tabs(details: &FlowDetails<'_>, current: Section) -> Html {
                     }
                 }
             }
+        }
+    }
+}
+
+/// Says that the groups are not current, if the flow does not read them.
+pub(crate) fn age_of_groups(details: &FlowDetails<'_>) -> Html {
+    html! {
+        @match details.groups_read_at_ms {
+            _ if details.is_synced_elsewhere => (elsewhere(details)),
+            None => p class="warning" { "The groups are not known, because the flow has not read them since this daemon started." },
+            Some(at_ms) if details.are_groups_old => p class="warning" {
+                "The flow reads no groups while it is not copying, so these offsets date from " (time(at_ms, details.now_ms)) "."
+            },
+            Some(_) => {}
         }
     }
 }

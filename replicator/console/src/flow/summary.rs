@@ -28,7 +28,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
             dl class="numbers" {
                 div { dt { "State" } dd { (state(flow)) } }
                 @if !flow.is_held() {
-                    div { dt { "Lag" } dd { (lag(flow.lag_seconds)) } }
+                    div { dt { "Lag" } dd { @if flow.state == "paused" && flow.lag_seconds > Some(0.0) { "up to " } (lag(flow.lag_seconds)) } }
                     div { dt { "Lag in records" } dd { (records(flow.lag_records)) } }
                     div { dt { "Rate" } dd { (per_second(flow.records_per_second)) } }
                 }

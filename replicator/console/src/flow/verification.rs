@@ -39,7 +39,7 @@ pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Html {
             name(&one.scope),
             cell(total(one.records)),
             cell(total(one.differences)),
-            download(flow, one),
+            download(one),
         ]
     };
     html! {
@@ -67,7 +67,7 @@ fn result(details: &FlowDetails<'_>, one: &Verification) -> Html {
     let row = |difference: &Difference| {
         let Difference { topic, partition, kind, records, source_offset, target_offset } = difference;
         [
-            html! { a href=(topic_link(details.flow.id, topic)) { (name(topic)) } " " (partition) },
+            html! { a href=(topic_link(&one.flow, topic)) { (name(topic)) } " " (partition) },
             cell(kind),
             cell(total(*records)),
             cell(grouped(*source_offset)),
@@ -86,7 +86,7 @@ fn result(details: &FlowDetails<'_>, one: &Verification) -> Html {
         }
         p class="note" {
             (name(&one.author)) " started it at " (time(one.started_at_ms, details.now_ms)) " for " (name(&one.scope)) ". "
-            (download(details.flow.id, one))
+            (download(one))
         }
         @if !one.problems.is_empty() {
             ul class="facts warning" { @for problem in one.problems.iter().take(ROWS) { li { (prose(problem)) } } }
@@ -100,7 +100,8 @@ fn result(details: &FlowDetails<'_>, one: &Verification) -> Html {
     }
 }
 
-fn download(flow: &str, one: &Verification) -> Html {
+fn download(one: &Verification) -> Html {
+    let flow = &one.flow;
     let path = format!("/v1/flows/{}/verifications/{}", encoded(flow), encoded(&one.id));
     html! { a href=(path) download={ (flow) "-verification-" (one.id) ".json" } { "Download" } }
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use maud::{Html, html};
-use strait_health::{CopyState, NextStep, Protection, Severity};
+use strait_health::{CopyState, NextStep, Protection, Severity, Verdict};
 
 use super::Pair;
 use crate::action::{buttons, moves};
-use crate::format::{count, duration, name, plural, prose};
+use crate::format::{count, duration, name, plural, prose, time};
 use crate::link::{Section, flow as link};
 use crate::state::{badge, labelled_badge, tone, words};
 use crate::view::Session;
@@ -38,11 +38,17 @@ pub(crate) fn card(pair: &Pair<'_>, extent: Extent, here: &str, session: &Sessio
                     }
                 }
                 div class="sets" { @for one in &pair.sets { (set(pair, one)) } }
-                div class="moves" { (buttons(&moves::on_offer(pair, extent), session)) }
+                div class="moves" {
+                    (buttons(&moves::on_offer(pair, extent), session))
+                    @if extent == Extent::Page && moves::destinations(pair).is_empty() {
+                        p class="note" { "Clients cannot move to a cluster that is down." }
+                    }
+                }
             }
+            (abort(pair, here))
             (advice(pair, here, session))
             (progress(pair))
-            @for note in notes { p class="note" { (prose(note)) } }
+            @for note in notes { p class=[(pair.verdict() != Verdict::Paused).then_some("note")] { (prose(note)) } }
         }
     }
 }
@@ -98,7 +104,36 @@ fn set(pair: &Pair<'_>, set: &Protection) -> Html {
             }
             div {
                 dl class="cost" { dt { "A disaster would lose" } dd { (set.loss.describe()) } }
+                (differences(pair, copy.flow.as_deref()))
                 @for other in other_copies { p class="note" { "Copy at " (name(&other.cluster)) ": " (<&str>::from(other.state)) } }
+            }
+        }
+    }
+}
+
+fn differences(pair: &Pair<'_>, flow: Option<&str>) -> Html {
+    html! {
+        @if let Some(flow) = flow {
+            @if let Some(number @ 1..) = pair.standing.differences.get(flow).copied() {
+                p class="note" { a href=(link(flow, Section::Differences)) { (plural(number, "difference")) } " between the clusters" }
+            }
+        }
+    }
+}
+
+/// After an abort the pair is as healthy as before, so nothing else would tell that the request has failed.
+fn abort(pair: &Pair<'_>, here: &str) -> Html {
+    let Some(abort) = pair.abort() else { return Html::default() };
+    let (report, at) =
+        (link(&abort.flow, Section::Failover), time(abort.at_ms, pair.standing.health.evaluated_at_ms));
+    html! {
+        div class="outcome bad" role="alert" {
+            strong {
+                @if abort.kind == "reverse" { "The copy back to " (name(&abort.to)) " did not start." } @else { "Clients did not move to " (name(&abort.to)) "." }
+            }
+            p {
+                "The " (abort.kind) " was aborted at " (at) @if !abort.reason.is_empty() { ": " (prose(abort.reason.trim_end_matches('.'))) } ". "
+                @if report != here { a href=(report) { "Show the report" } }
             }
         }
     }
@@ -164,6 +199,7 @@ fn shortcut(step: &NextStep, here: &str, class: Option<&str>) -> Html {
         Some(Shown::Groups) => (Section::Groups, "Show groups"),
         Some(Shown::Losses) => (Section::Losses, "Show losses"),
         Some(Shown::Readiness) => (Section::Readiness, "Show checks"),
+        Some(Shown::Differences) => (Section::Differences, "Show differences"),
         Some(Shown::Operation) => (Section::Failover, "Show steps"),
         _ => (Section::Summary, "Show flow"),
     };

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use card::{Extent, banner, card};
 use strait_health::{Code, CopyState, NextStep, Problem, Protection, RunningOperation, Verdict};
 
-use crate::view::{Flow, Progress, Standing};
+use crate::view::{Abort, Flow, Progress, Standing};
 
 /// Two clusters, and the topics that flows copy between them.
 pub(crate) struct Pair<'a> {
@@ -70,6 +70,12 @@ impl<'a> Pair<'a> {
 
     fn progress(&self) -> Option<&'a Progress> {
         self.standing.progress.get(&self.operation()?.flow)
+    }
+
+    /// Its newest operation, if that was aborted and no other has been asked for since.
+    fn abort(&self) -> Option<&'a Abort> {
+        let ids = self.clusters.map(|source| format!("{source}--{}", self.other(source)));
+        self.standing.aborts.iter().find(|abort| ids.contains(&abort.flow))
     }
 
     pub(crate) fn is_down(&self, cluster: &str) -> bool {

@@ -146,16 +146,26 @@ impl History {
     }
 }
 
+/// A paused flow measures its lag from the start of the pause or of this daemon, so only the stored history knows how far it can reach back.
+pub(super) fn lag_seconds(status: &FlowStatus, now_ms: i64) -> Option<f64> {
+    if status.state != StateName::Paused || status.lag_records == Some(0) {
+        return status.lag_seconds;
+    }
+    Some(status.lag_seconds?.max(now_ms.saturating_sub(status.proven_at_ms?) as f64 / 1_000.0))
+}
+
 impl KnownFlow {
     fn look(&mut self, now_ms: i64, flow: &FlowStatus, room: &mut usize) {
         // For a moment after its hold, a flow still has the positions at which it has rested.
         self.is_resuming = flow.is_resting() || self.is_resuming && flow.state != StateName::Running;
-        let lag = [flow.lag_records.map(|records| records as f64), flow.lag_seconds];
+        let lag = [flow.lag_records.map(|records| records as f64), lag_seconds(flow, now_ms)];
         let [lag_records, lag_seconds] =
             lag.map(|value| value.filter(|_| !self.is_resuming || flow.state != StateName::Paused));
         let values = [lag_records, lag_seconds, Some(flow.records_per_second), Some(flow.bytes_per_second)];
         self.samples.add(now_ms, values);
-        let state = flow.shown_state();
+        // A flow at its limit is throttled in about every other look, which would crowd out all other events.
+        let state =
+            if flow.state == StateName::Throttled { StateName::Running.as_str() } else { flow.shown_state() };
         if let Some(from) = self.state.replace(state).filter(|from| *from != state) {
             let reason = flow.last_error.clone().filter(|_| flow.state != StateName::Running);
             self.add_event(now_ms, flow, None, (from, state), reason.unwrap_or_default());

@@ -1,9 +1,13 @@
 //! Operations and drills as pages take them.
 
-use strait_console::view::{self, Event, EventKind, Progress, ReportStep};
-use strait_failover::operation::{Operation, OperationState, Side, StepRecord};
+use std::cmp::Reverse;
+
+use strait_console::view::{self, Abort, Event, EventKind, Loss, Progress, ReportStep};
+use strait_failover::aside::SAVED;
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side, StepRecord, Unsent};
 use strait_failover::reconcile::planned_steps;
 use strait_failover::report::{Drill, DrillStep, Outcome, Report};
+use strait_replicator_core::copy::UNSENT;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
@@ -29,6 +33,50 @@ pub(super) fn progress(failover: &Failover, flow: &FlowStatus) -> Option<(String
     Some((operation.flow, progress))
 }
 
+fn destination(flow: &FlowStatus, operation: &Operation) -> String {
+    if operation.kind.leaves() == Side::Source { &flow.target } else { &flow.source }.clone()
+}
+
+/// The flow's newest operation, if it was aborted within the last hour, and the pair has had none since.
+pub(super) fn abort(failover: &Failover, flow: &FlowStatus) -> Option<Abort> {
+    let operation =
+        failover.operations.latest(&flow.id).filter(|latest| latest.state == OperationState::Aborted)?;
+    let opposite = failover.operations.latest(&format!("{}--{}", flow.target, flow.source));
+    let is_newest = opposite.is_none_or(|opposite| opposite.started_at_ms < operation.started_at_ms);
+    Some(Abort {
+        at_ms: operation.ended_at_ms.filter(|at_ms| is_newest && *at_ms > unix_ms() - HOUR_MS)?,
+        kind: operation.kind.as_str(),
+        to: destination(flow, &operation),
+        reason: operation.aborted_because.unwrap_or_default(),
+        flow: operation.flow,
+    })
+}
+
+/// Only the reports know whether the records that a failover has left unsent are saved.
+pub(super) fn name_saved(failover: &Failover, flow: &FlowStatus, losses: &mut [Loss<'_>]) {
+    let reports = failover.operations.reports(&flow.id).into_iter().flatten();
+    for report in reports.filter(|report| report.operation.flow == flow.id) {
+        let Operation { kind, state, options, .. } = &report.operation;
+        // A failback is aborted if it cannot save them, whereas a reverse only reports a gap.
+        let has_saved = *state == OperationState::Done
+            && options.unsent != Unsent::Drop
+            && (*kind == OperationKind::Failback || report.result == Outcome::Passed);
+        for unsent in report.findings.unsent.iter().flatten() {
+            let is_same = |loss: &&mut Loss<'_>| {
+                loss.reason == UNSENT
+                    && (loss.topic, loss.partition) == (unsent.topic.as_str(), unsent.partition)
+                    && loss.first_offset <= unsent.last_offset
+                    && unsent.first_offset <= loss.last_offset
+            };
+            for loss in losses.iter_mut().filter(is_same) {
+                let copied = flow.partitions.iter().find(|one| has_saved && one.topic == loss.topic);
+                loss.saved_in =
+                    loss.saved_in.take().or(copied.map(|one| format!("{}{SAVED}", one.remote_topic)));
+            }
+        }
+    }
+}
+
 /// The flow's operations that have ended in the last hour.
 pub(super) fn events(failover: &Failover, flow: &FlowStatus) -> Vec<Event> {
     let since_ms = unix_ms() - HOUR_MS;
@@ -41,26 +89,30 @@ pub(super) fn events(failover: &Failover, flow: &FlowStatus) -> Vec<Event> {
     let events = reports.filter(|report| report.operation.flow == flow.id).filter_map(|report| {
         let (result, operation) = (result(&report), report.operation);
         let at_ms = operation.ended_at_ms.filter(|at_ms| *at_ms > since_ms)?;
-        let cluster =
-            if operation.kind.leaves() == Side::Source { &flow.target } else { &flow.source }.clone();
+        let cluster = destination(flow, &operation);
         let kind = EventKind::Operation {
             kind: operation.kind.as_str(),
             caller: operation.requested_by,
             cluster,
             result,
+            reason: operation.aborted_because.unwrap_or_default(),
         };
         Some(Event { at_ms, flow: operation.flow, kind })
     });
     events.collect()
 }
 
-pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
+/// `pair` is the flow with its opposite one.
+pub(super) fn of_pair(failover: &Failover, flow: &FlowStatus, pair: &[&FlowStatus]) -> view::Failover {
+    let mut drills =
+        Vec::from_iter(pair.iter().flat_map(|flow| failover.drills.reports(&flow.id)).map(drill));
+    drills.sort_by_key(|drill| Reverse(drill.started_at_ms));
     let current = unfinished(failover, flow);
     view::Failover {
         can_abort: current.as_ref().is_some_and(|current| failover.operations.can_abort(current).is_ok()),
         current: current.as_ref().map(operation),
         operations: failover.operations.reports(&flow.id).into_iter().flatten().map(report).collect(),
-        drills: failover.drills.reports(&flow.id).into_iter().map(drill).collect(),
+        drills,
     }
 }
 
@@ -80,6 +132,7 @@ fn operation(operation: &Operation) -> view::Report {
         found: if begun.ended_at_ms.is_some() { &begun.found } else { &operation.waits_for }.clone(),
     };
     view::Report {
+        flow: operation.flow.clone(),
         id: operation.id.clone(),
         kind: operation.kind.as_str().to_owned(),
         state,
@@ -120,6 +173,7 @@ fn drill(drill: Drill) -> view::Report {
     view::Report {
         state: state(drill.result().has_passed),
         summary: drill.summary(),
+        flow: drill.flow,
         id: drill.id,
         kind: drill.mode,
         started_at_ms: drill.started_at_ms,

@@ -1,4 +1,5 @@
-//! What the preview of a move shows besides its dry run: the groups that move, and the loss according to the model of health.
+//! What the preview of a move shows besides its dry run: the groups that move, the loss according to the model of health, and what
+//! can hold the move up.
 
 use std::collections::BTreeSet;
 
@@ -7,9 +8,11 @@ use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::GroupStatus;
 
 use super::Console;
+use crate::health::own_topics;
 
 #[derive(Deserialize)]
 pub(super) struct Direction {
@@ -26,6 +29,14 @@ pub(super) struct Stakes {
     losses: Vec<String>,
     /// None if this daemon does not know them.
     groups: Option<Vec<Group>>,
+    /// The age of the oldest record that a planned move has to wait for.
+    lag_seconds: Option<f64>,
+    rate_limit_bytes: Option<u64>,
+    /// Whether a failover has left records that only the destination has, and how many if they have been counted.
+    has_unsent: bool,
+    unsent_records: Option<u64>,
+    /// The topics of heartbeats and canary records, by their names at the cluster that clients leave.
+    own_topics: BTreeSet<String>,
 }
 
 #[derive(Serialize)]
@@ -58,7 +69,17 @@ pub(super) async fn of_move(
     let groups = leaving.map(|flow| {
         flow.groups.statuses().filter(|one| one.state != GroupState::NotCopied).map(group).collect()
     });
+    let (control, outbound) = (&console.daemon.health.control, format!("{from}--{to}"));
+    let (settings, resting) =
+        (control.flow(&outbound).map(|known| known.flow), control.wanted(&format!("{to}--{from}")));
+    let is_own = own_topics(settings.as_ref());
+    let partitions = flows.iter().filter(|flow| flow.id == outbound).flat_map(|flow| &flow.partitions);
     Ok(Json(Stakes {
+        lag_seconds: sets.clone().filter_map(|set| set.loss.seconds).reduce(f64::max),
+        rate_limit_bytes: settings.map(|flow| flow.rate_limit_at(unix_ms())).filter(|limit| *limit > 0),
+        has_unsent: resting.has_unsent && resting.unsent_records != Some(0),
+        unsent_records: resting.unsent_records,
+        own_topics: partitions.map(|one| &one.topic).filter(|topic| is_own(topic)).cloned().collect(),
         from: from.clone(),
         to: to.clone(),
         losses: sets.map(|set| set.loss.describe()).collect(),

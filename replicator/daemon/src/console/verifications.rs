@@ -1,21 +1,32 @@
 //! Verifications as pages take them.
 
+use std::cmp::Reverse;
+
 use strait_console::view;
 use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationState};
+use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
 
-/// The newest first, and only that one with its findings. None if they can't be read.
-pub(super) fn of_flow(failover: &Failover, flow: &str) -> Option<Vec<view::Verification>> {
-    let mut all: Vec<_> = failover.verifications.list(flow).ok()?.iter().map(summary).collect();
+/// Those of the flows of a pair. The newest first, and only that one with its findings. None if they can't be read.
+pub(super) fn of_pair(failover: &Failover, flows: &[&FlowStatus]) -> Option<Vec<view::Verification>> {
+    let mut lists = flows.iter().map(|flow| {
+        let listed = failover.verifications.list(&flow.id).ok()?;
+        Some(Vec::from_iter(listed.iter().map(|one| summary(&flow.id, one))))
+    });
+    // The other flow has its verifications at a cluster that may be lost.
+    let mut all = lists.next()??;
+    all.extend(lists.flatten().flatten());
+    all.sort_by_key(|one| Reverse(one.started_at_ms));
     if let Some(newest) = all.first_mut() {
-        let (verification, partitions) = failover.verifications.get(flow, &newest.id).ok()?;
-        *newest = with_findings(&verification, &partitions);
+        let (verification, partitions) = failover.verifications.get(&newest.flow, &newest.id).ok()?;
+        *newest = with_findings(&newest.flow, &verification, &partitions);
     }
     Some(all)
 }
 
-fn summary(one: &Verification) -> view::Verification {
+fn summary(flow: &str, one: &Verification) -> view::Verification {
     view::Verification {
+        flow: flow.to_owned(),
         id: one.id.clone(),
         state: match one.state {
             VerificationState::Running => "running",
@@ -44,8 +55,8 @@ fn scope(scope: &Scope) -> String {
     format!("{topics}{}{times}", sample.unwrap_or_default())
 }
 
-fn with_findings(one: &Verification, partitions: &[PartitionVerification]) -> view::Verification {
-    let mut shown = summary(one);
+fn with_findings(flow: &str, one: &Verification, partitions: &[PartitionVerification]) -> view::Verification {
+    let mut shown = summary(flow, one);
     shown.problems.extend((!one.error.is_empty()).then(|| one.error.clone()));
     let unmatched = one.unmatched_topics.iter();
     shown.problems.extend(unmatched.map(|topic| format!("{topic} matches no topic that the flow copies")));

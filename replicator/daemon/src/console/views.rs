@@ -3,10 +3,12 @@
 use std::collections::HashMap;
 
 use strait_console::view::{
-    Acl, Check, Cluster, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss, NotCopied, Overview,
-    Partition, Replay, Setting,
+    Acl, Check, Cluster, ClusterDifference, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss,
+    NotCopied, Overview, Partition, Replay, Setting,
 };
 use strait_failover::readiness::Readiness;
+use strait_replicator_core::copy::StateName;
+use strait_replicator_core::group::{GroupState, PartitionSync};
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{
@@ -14,7 +16,7 @@ use strait_replicator_flow::status::{
 };
 use strait_replicator_operations::control::DesiredFlow;
 
-use super::history::{FlowHistory, is_problem};
+use super::history::{FlowHistory, is_problem, lag_seconds};
 use crate::settings;
 
 pub(super) fn overview<'a>(
@@ -59,6 +61,7 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
         not_copied: not_copied.collect(),
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
+        groups_read_at_ms: Some(status.groups.at_ms).filter(|at_ms| *at_ms > 0),
         groups_error: status.groups_error(),
         losses: status.ledger().iter().map(|entry| loss(entry, false)).collect(),
         events: std::mem::take(&mut history.events),
@@ -72,20 +75,30 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
 
 pub(super) fn loss(entry: &LedgerEntry, is_open: bool) -> Loss<'_> {
     let LedgerEntry { ref topic, partition, ref reason, first_offset, last_offset, at_ms } = *entry;
-    Loss { topic, partition, reason, first_offset, last_offset, at_ms, is_open, skipped_by: None }
+    Loss {
+        topic,
+        partition,
+        reason,
+        first_offset,
+        last_offset,
+        at_ms,
+        is_open,
+        skipped_by: None,
+        saved_in: None,
+    }
 }
 
-/// Those of one topic, or of all.
-pub(super) fn partitions<'a>(status: &'a FlowStatus, topic: Option<&str>) -> Vec<Partition<'a>> {
-    shown_partitions(status)
-        .filter(|one| topic.is_none_or(|topic| one.topic == topic))
-        .map(partition)
+/// Those of one topic, or of all. Strait's own topics are shown only if they have stopped.
+pub(super) fn partitions<'a>(
+    status: &'a FlowStatus,
+    topic: Option<&str>,
+    is_own: impl Fn(&str) -> bool,
+) -> Vec<Partition<'a>> {
+    let asked = status.partitions.iter().filter(|one| topic.is_none_or(|topic| one.topic == topic));
+    asked
+        .filter(|one| is_problem(one.state) || !is_own(&one.topic))
+        .map(|one| partition(status, one))
         .collect()
-}
-
-/// The topic for canary records is Strait's own, so it is shown only if it has stopped.
-fn shown_partitions(status: &FlowStatus) -> impl Iterator<Item = &PartitionStatus> {
-    status.partitions.iter().filter(|one| !is_canary_topic(&one.topic) || is_problem(one.state))
 }
 
 /// The status calls a flow that a move holds paused, and counts the copies at its source as lag.
@@ -103,8 +116,9 @@ pub(super) fn show_as_held(details: &mut FlowDetails<'_>) {
 struct Ends<'a>(HashMap<(&'a str, i32), i64>);
 
 impl<'a> Ends<'a> {
-    fn of(flow: &'a FlowStatus) -> Self {
-        let measured = flow.partitions.iter().filter(|one| one.lag_records.is_some());
+    /// Old offsets of groups must not be compared with them.
+    fn of(flow: &'a FlowStatus, are_groups_old: bool) -> Self {
+        let measured = flow.partitions.iter().filter(|one| one.lag_records.is_some() && !are_groups_old);
         Self(
             measured.filter_map(|one| Some(((one.topic.as_str(), one.partition), one.source_end?))).collect(),
         )
@@ -117,35 +131,55 @@ impl<'a> Ends<'a> {
     }
 }
 
-pub(super) fn groups(flow: &FlowStatus) -> Vec<Group> {
-    let ends = Ends::of(flow);
-    flow.groups.statuses().map(|status| group(status, &ends)).collect()
+pub(super) fn groups(flow: &FlowStatus, are_old: bool) -> Vec<Group> {
+    let ends = Ends::of(flow, are_old);
+    flow.groups.statuses().map(|status| group(status, &ends, are_old)).collect()
 }
 
-fn group(status: GroupStatus, ends: &Ends<'_>) -> Group {
-    let (state, partition_count) = (status.state.as_str(), status.partitions.len());
+fn group(status: GroupStatus, ends: &Ends<'_>, is_old: bool) -> Group {
+    let (state, reason) =
+        if is_old { ("outdated", String::new()) } else { (status.state.as_str(), status.reason) };
     let lags = status.partitions.iter().map(|place| ends.lag(place));
     let lag_records = lags.reduce(|sum, lag| Some(sum?.saturating_add(lag?))).flatten();
-    Group { id: status.id, state, reason: status.reason, partition_count, lag_records, offsets: Vec::new() }
+    Group {
+        id: status.id,
+        state,
+        reason,
+        partition_count: status.partitions.len(),
+        lag_records,
+        offsets: Vec::new(),
+    }
 }
 
-pub(super) fn group_with_offsets(flow: &FlowStatus, status: GroupStatus) -> Group {
-    let ends = Ends::of(flow);
+pub(super) fn group_with_offsets(flow: &FlowStatus, status: GroupStatus, is_old: bool) -> Group {
+    let ends = Ends::of(flow, is_old);
     let offsets = status.partitions.iter().map(|one| GroupOffset {
         topic: one.topic.to_string(),
         partition: one.partition,
         source_offset: one.source_offset,
-        target_offset: one.target_offset,
+        translated_offset: one.target_offset,
+        target_offset: committed_at_target(flow, &status.id, one),
         lag_records: ends.lag(one),
         translation: one.translation,
         sync: one.sync,
     });
     let offsets = offsets.collect();
-    Group { offsets, ..group(status, &ends) }
+    Group { offsets, ..group(status, &ends, is_old) }
 }
 
-pub(super) fn configs(status: &FlowStatus) -> Vec<Config<'_>> {
-    let configs = status.configs.configs.iter().filter(|one| !is_canary_topic(&one.topic));
+/// The sync does not read the offsets of a group that has members at the target.
+fn committed_at_target(flow: &FlowStatus, group: &str, place: &GroupPartitionStatus) -> Option<i64> {
+    let outcome = flow.groups.outcomes.get(group)?;
+    match outcome.partitions.get(&*place.remote_topic)?.get(&place.partition)? {
+        PartitionSync::AheadAtTarget { committed } => Some(*committed),
+        PartitionSync::Commit { offset } if outcome.state != GroupState::Failed => Some(*offset),
+        PartitionSync::Synced => place.target_offset,
+        _ => None,
+    }
+}
+
+pub(super) fn configs(status: &FlowStatus, is_own: impl Fn(&str) -> bool) -> Vec<Config<'_>> {
+    let configs = status.configs.configs.iter().filter(|one| !is_own(&one.topic));
     let configs = configs.map(|one| Config {
         topic: &one.topic,
         key: &one.setting,
@@ -180,10 +214,16 @@ fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
         target: &status.target,
         state: status.shown_state(),
         lag_records: status.lag_records,
-        lag_seconds: status.lag_seconds,
+        lag_seconds: lag_seconds(status, unix_ms()),
         records_per_second: status.records_per_second,
-        partition_count: shown_partitions(status).count(),
-        stopped_partitions: shown_partitions(status)
+        partition_count: status
+            .partitions
+            .iter()
+            .filter(|one| is_problem(one.state) || !is_canary_topic(&one.topic))
+            .count(),
+        stopped_partitions: status
+            .partitions
+            .iter()
             .filter(|one| is_problem(status.state) && is_problem(one.state))
             .count(),
         errors: errors.collect(),
@@ -202,7 +242,16 @@ pub(super) fn readiness(found: Readiness) -> strait_console::view::Readiness {
     let replay = found.replay.into_iter();
     let replay =
         replay.map(|group| Replay { group: group.group, records: group.records, reason: group.reason });
+    let differences = found.differences.into_iter().map(|one| ClusterDifference {
+        is_acceptable: one.accepted.is_none() && one.obstacle_to_acceptance().is_none(),
+        found: one.describe(),
+        name: one.name,
+        state: one.state.into(),
+        fix: one.fix,
+    });
     strait_console::view::Readiness {
+        differences: differences.collect(),
+        unlisted_differences: found.unlisted_differences,
         is_ready: found.is_ready,
         evaluated_at_ms: found.evaluated_at_ms,
         checks: checks.collect(),
@@ -211,7 +260,7 @@ pub(super) fn readiness(found: Readiness) -> strait_console::view::Readiness {
     }
 }
 
-fn partition(status: &PartitionStatus) -> Partition<'_> {
+fn partition<'a>(flow: &FlowStatus, status: &'a PartitionStatus) -> Partition<'a> {
     Partition {
         topic: &status.topic,
         partition: status.partition,
@@ -221,7 +270,9 @@ fn partition(status: &PartitionStatus) -> Partition<'_> {
         position: status.position,
         source_end: status.source_end,
         lag_records: status.lag_records,
-        lag_seconds: status.lag_seconds,
+        lag_seconds: status
+            .lag_seconds
+            .filter(|_| flow.state != StateName::Paused || status.lag_records == Some(0)),
     }
 }
 

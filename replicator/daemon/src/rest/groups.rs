@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
-use strait_replicator_flow::flow::{FlowRegistry, GroupQuestion, Groups};
+use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::flow::{AskError, FlowRegistry, GroupQuestion, Groups};
 use strait_replicator_flow::status::{
     DaemonStatus, FlowStatus, GroupPartitionStatus, GroupState, GroupStatus,
 };
@@ -16,7 +18,7 @@ use utoipa_axum::routes;
 
 use super::changes::ChangeQuery;
 use super::pages::Paging;
-use super::{Sources, find, find_summary, handle, is_asked, refused};
+use super::{Sources, find, find_summary, is_asked, not_running, refused};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -191,10 +193,24 @@ async fn ask(
     groups: Groups,
     dry_run: bool,
 ) -> Result<Vec<GroupStatus>, Problem> {
-    find_summary(status, flow)?;
-    let answer =
-        handle(flows, flow)?.ask_groups(|answer| GroupQuestion::Sync { groups, dry_run, answer }).await;
-    answer.map_err(|error| refused(flow, &error))
+    let is_paused = find_summary(status, flow)?.state == StateName::Paused;
+    let answer = async {
+        let question = |answer| GroupQuestion::Sync { groups, dry_run, answer };
+        flows.get(flow).ok_or(None)?.ask_groups(question).await.map_err(Some)
+    };
+    answer.await.map_err(|error| match error {
+        None | Some(AskError::NotRunning(_)) if is_paused => {
+            let detail = format!("flow {flow} is paused, and syncs no groups until it copies again");
+            Problem::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "flow-not-running",
+                "The flow is not running",
+                detail,
+            )
+        }
+        None => not_running(flow),
+        Some(error) => refused(flow, &error),
+    })
 }
 
 impl From<Vec<GroupStatus>> for Synced {
