@@ -6,11 +6,13 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { runningClients } from './demo.mjs';
 import { failoverAndBack } from './failover.mjs';
 import { oneFlow } from './flow.mjs';
 import { incident } from './incident.mjs';
 import { inspect } from './inspection.mjs';
 import { manyFlows } from './many.mjs';
+import { unusualStates } from './states.mjs';
 
 const folder = resolve(process.argv[2]);
 const require = createRequire(`${folder}/`);
@@ -19,7 +21,7 @@ const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 
 const FILES = 'replicator/console/src/files';
 const LIMIT_MS = 40000;
-const PARTS = { flow: oneFlow, incident, failover: failoverAndBack, many: manyFlows };
+const PARTS = { flow: oneFlow, incident, failover: failoverAndBack, many: manyFlows, demo: runningClients, states: unusualStates };
 const screens = [
   { name: 'phone', viewport: { width: 390, height: 844 }, colorScheme: 'dark' },
   { name: 'wide', viewport: { width: 1440, height: 900 }, colorScheme: 'light' },

@@ -1,11 +1,16 @@
 // What tasks are made of.
 
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+
+/** Some situations need a lag to build up, or a lease to end. */
+const SITUATION_MS = 120000;
 
 export const heading = (page, name) => page.getByRole('heading', { name, exact: true }).waitFor();
 
 export const press = (place, name) => place.getByRole('button', { name, exact: true }).click();
 export const pairOf = (page) => page.getByRole('article', { name: 'east and west' });
+export const nextStep = (page) => pairOf(page).getByRole('group', { name: 'Next step' });
 
 /** Fills in a new flow from east to west that keeps the names of these topics. */
 export async function pickTopics(page, topics) {
@@ -71,4 +76,42 @@ export async function action(place, name, fields) {
       return calls.at(-1);
     },
   };
+}
+
+/** Waits until the pair's row has this verdict, and clients work at this cluster. */
+export async function stands(page, verdict, cluster) {
+  const clients = page.getByRole('group', { name: cluster }).getByText('clients work here');
+  await pairOf(page).filter({ has: clients, hasNot: page.getByRole('progressbar') }).getByText(verdict, { exact: true }).waitFor();
+}
+
+/** Changes something by the REST API, as another operator would. */
+export async function call(page, method, path, data = {}) {
+  const response = await page.request.fetch(`/v1/flows/${path}`, { method, data });
+  assert.ok(response.ok(), await response.text());
+}
+
+/** The codes of the problems in the metrics, on which the alerts rest. */
+export async function problemCodes(page) {
+  const metrics = await (await page.request.get('/metrics')).text();
+  return [...metrics.matchAll(/^strait_problem\{.*code="(\w+)"/gm)].map(([, code]) => code);
+}
+
+/** Runs each situation as a check on the widest screen. It gets that page, and a function that inspects the page on all screens. */
+export async function inSituations({ check, open, look, screens }, address, situations, world) {
+  for (const [name, situation] of Object.entries(situations)) {
+    const { context, page } = await open(screens.at(-1), address());
+    page.setDefaultTimeout(SITUATION_MS);
+    const lookOnAll = async (state) => {
+      for (const screen of screens) {
+        await page.setViewportSize(screen.viewport);
+        await page.emulateMedia({ colorScheme: screen.colorScheme });
+        await look(page, screen, state);
+      }
+    };
+    await check(name, async () => {
+      await page.goto('/');
+      await situation(page, lookOnAll, world);
+    });
+    await context.close();
+  }
 }

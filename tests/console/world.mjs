@@ -1,7 +1,7 @@
 // Clusters and daemons for the console to show.
 
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -59,13 +59,13 @@ export async function inWorld(act) {
   process.once('exit', stop);
   const tokens = join(folder, 'tokens');
   writeFileSync(tokens, Object.entries(TOKENS).map(([name, token]) => `${name} ${ROLES[name]} ${token}\n`).join(''), { mode: 0o600 });
-  const brokers = new Map();
+  const named = new Map();
   const broker = (name, listen = nextAddress()) => {
     const address = start(processes, folder, /listening name="PLAINTEXT" address="([^"]+)"/, 'broker', '--data', name, '--listen', listen);
-    brokers.set(name, processes.at(-1));
+    named.set(name, processes.at(-1));
     return address;
   };
-  const kill = (name) => new Promise((resolve) => brokers.get(name).once('exit', resolve).kill('SIGKILL'));
+  const kill = (name) => new Promise((resolve) => named.get(name).once('exit', resolve).kill('SIGKILL'));
   const daemon = async (name, { clusters, flows, hasTokens = false, more = '' }) => {
     const lines = [
       `instance_id = "${name}"\n${more}\n[http]\nlisten = "${nextAddress()}"`,
@@ -74,10 +74,36 @@ export async function inWorld(act) {
       ...flows.map(([source, target, settings]) => `[[flows]]\nsource = "${source}"\ntarget = "${target}"\n${settings}`),
     ];
     writeFileSync(join(folder, `${name}.toml`), lines.join('\n'));
-    return `http://${await start(processes, folder, /http listening address=(\S+)/, 'replicate', '--config', `${name}.toml`)}`;
+    const address = start(processes, folder, /http listening address=(\S+)/, 'replicate', '--config', `${name}.toml`);
+    named.set(name, processes.at(-1));
+    return `http://${await address}`;
   };
   try {
     await act({ broker, kill, daemon });
+  } finally {
+    process.off('exit', stop);
+    stop();
+  }
+}
+
+/** Runs `act` with the console's address of `strait demo --gateway`, the demo's own commands, and a way to signal its processes. */
+export async function inDemo(act) {
+  const [folder, processes] = [mkdtempSync(join(tmpdir(), 'strait-console-')), []];
+  const running = () => JSON.parse(readFileSync(join(folder, 'running.json'), 'utf8')).processes;
+  const demo = (...words) => {
+    const ended = spawnSync(PROGRAM, ['demo', ...words, '--keep', folder], { encoding: 'utf8', timeout: START_MS });
+    if (ended.status !== 0) throw new Error(`strait demo ${words.join(' ')}: ${ended.stderr}`);
+  };
+  const address = await start(processes, folder, /^strait +(http:\S+) /m, 'demo', '--gateway', '--keep', folder);
+  const stop = () => {
+    processes[0].removeAllListeners('exit').kill('SIGKILL');
+    // One of them may be down.
+    spawnSync('kill', ['-KILL', ...Object.values(running()).map(String)]);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.once('exit', stop);
+  try {
+    await act({ address, demo, running, signal: (name, signal) => process.kill(running()[name], signal) });
   } finally {
     process.off('exit', stop);
     stop();
