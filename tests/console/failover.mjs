@@ -111,12 +111,9 @@ async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
   await page.goto('/console/clusters');
   await page.getByRole('row', { name: /^east .* up / }).waitFor();
   await page.goto('/console/flows/east--west/failover');
-  const copyBack = await action(page, 'Copy back', {});
-  await copyBack.dialog.getByText('Clients stay at west.').waitFor();
+  await page.locator('summary', { hasText: /reverse +passed/ }).waitFor();
   await look('copy-back');
-  await copyBack.confirm();
-  await approve(bob.page, 'reverse', look);
-  await pairOf(page).filter({ hasNotText: /not yet checked|can't fail over|reverse is/ }).getByText('current copy').waitFor();
+  await pairOf(page).filter({ hasNotText: /not yet checked|is not ready for|reverse is/ }).getByText('current copy').waitFor();
   const failback = await action(page, 'Move to east', { Reason: 'east is back' });
   await failback.dialog.getByText('Options', { exact: true }).click();
   await failback.dialog.getByLabel('Replay them').check();

@@ -2,7 +2,7 @@
 // An incident without the command line: create a flow, move it while its source dies, and bring it back. Commands only play the applications.
 
 import assert from 'node:assert/strict';
-import { action, pairOf, pickTopics, press, section } from './steps.mjs';
+import { action, pairOf, pickTopics, press, section, stands } from './steps.mjs';
 import { HOSTILE_GROUP, fillOrders, inWorld, prepareRefusal, strait } from './world.mjs';
 
 /**
@@ -23,17 +23,6 @@ import { HOSTILE_GROUP, fillOrders, inWorld, prepareRefusal, strait } from './wo
  */
 
 /**
- * Waits until the pair's row has this verdict, and clients work at this cluster.
- * @param {Page} page
- * @param {string} verdict
- * @param {string} cluster
- */
-async function stands(page, verdict, cluster) {
-  const clients = page.getByRole('group', { name: cluster }).getByText('clients work here');
-  await pairOf(page).filter({ has: clients, hasNot: page.getByRole('progressbar') }).getByText(verdict, { exact: true }).waitFor();
-}
-
-/**
  * Inspects the first page and the tabs of the flow that the pair's row leads to.
  * @param {Page} page
  * @param {Look} look
@@ -45,7 +34,8 @@ async function tour(page, look, state) {
   for (const tab of ['Summary', 'Topics', 'Groups', 'Failover']) {
     await section(page, tab);
     if (tab === 'Summary') {
-      await page.getByRole('button', { name: /^Unplanned move/ }).first().waitFor();
+      const unplanned = page.getByRole('button', { name: /^Unplanned move/ }).first();
+      await (state === 'no-copy' ? page.getByText('Clients cannot move to a cluster that is down.') : unplanned).waitFor();
       assert.equal(await page.getByRole('button', { name: 'Resume' }).count(), 0);
     }
     await look(`${state}-${tab.toLowerCase()}`);
@@ -66,6 +56,9 @@ async function create(page, look) {
   await section(page, 'Groups');
   await page.getByRole('row', { name: /^billing synced.* 280 / }).waitFor();
   await page.goto('/');
+  await pairOf(page).getByRole('link', { name: 'Show differences' }).click();
+  await (await action(page.getByRole('row', { name: /max\.message\./ }), 'Accept', { Reason: 'invoices are small' })).confirm();
+  await page.goto('/');
   await stands(page, 'protected', 'east');
   const { dialog } = await action(pairOf(page), 'Move to west', {});
   await dialog.getByText(/^[0-9]+ steps$/).click();
@@ -82,7 +75,7 @@ async function create(page, look) {
  * @param {Look} look
  */
 async function beginMove(page, look) {
-  await pairOf(page).getByText(/can't fail over/).first().waitFor({ state: 'attached' });
+  await pairOf(page).getByText(/in the state refused/).first().waitFor();
   const move = await action(pairOf(page), 'Move to west', { Reason: 'east is unstable' });
   await move.dialog.getByText('It would not begin').waitFor();
   await look('refusal');
