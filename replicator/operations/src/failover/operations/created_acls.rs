@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_failover::operation::{OperationKind, Side};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::denials::CreatedAcls;
 use strait_replicator_flow::state_topic::StateTopic;
 
@@ -25,11 +26,14 @@ impl Steps {
         made.load(&state);
         made.adopt_denials(&state, arriving);
         drop(state);
-        // An abort must not open the source for the topics that had moved before.
+        // An abort opens the side that clients were leaving, but not for the topics that work at the other one.
         let asked = &self.asked;
-        if asked.is_partial()
-            || side == Side::Source && !asked.already_moved.is_empty() && asked.kind == OperationKind::Promote
-        {
+        let leaves_some = match (asked.kind, side) {
+            (OperationKind::Promote, Side::Source) => !asked.already_moved.is_empty(),
+            (OperationKind::Failback, Side::Target) => asked.moving() != TopicSet::ALL,
+            _ => false,
+        };
+        if asked.is_partial() || leaves_some {
             let names = made.all().iter().map(|acl| acl.topics.name.clone()).collect();
             let topics = BTreeSet::from_iter(self.topics_with_absent(side, &names).await?);
             made.retain(|acl| acl.topics.prefix().is_none() && topics.contains(&acl.topics.name));
