@@ -164,6 +164,10 @@ impl Planner {
                 {
                     Err(state)
                 }
+                // The target's records are the originals of those at the source, which the flow leaves out.
+                None if has_no_copy && self.is_original(listing, &name.topic, &self.remote(&name).0) => {
+                    Ok(None)
+                }
                 None => self.begins_at(&name, end.map(|(end, _)| end), &predecessors),
             };
             match begin {
