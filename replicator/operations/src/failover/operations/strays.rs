@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::switch_point::SwitchPoint;
-use strait_failover::verification::FindingKind;
 use strait_replicator_flow::configuration::Routes;
 
 use super::outcome::NotDone;
@@ -86,10 +85,7 @@ pub(super) async fn find(
 
 /// Describes those that were found when clients came to the side that they are now leaving. No check of the running flow shows them.
 pub(super) fn unaccepted(losses: &Losses, resting: &str) -> Option<String> {
-    let open = losses.differences(resting).into_iter();
-    let open = open.filter(|one| one.is_open && one.entry.reason == FindingKind::WrittenAtTarget.as_str());
-    let open =
-        Offsets::from_iter(open.map(|one| ((one.entry.topic, one.entry.partition), one.entry.first_offset)));
+    let open = losses.open_strays(resting);
     (!open.is_empty()).then(|| {
         format!(
             "nobody has accepted the records that another producer wrote to copies before clients moved there: {}; \

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use strait_failover::Place;
-use strait_failover::verification::{AuditFindings, has_lasting_records};
+use strait_failover::verification::{AuditFindings, FindingKind, has_lasting_records};
+use strait_failover::{Offsets, Place};
 use strait_replicator_core::copy::{StateName, StoredLoss};
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::configuration::Flow;
@@ -147,6 +147,14 @@ impl Losses {
             }));
         }
         listed
+    }
+
+    /// The partitions with records of other producers that nobody has accepted, each with the offset of the first.
+    pub(in crate::failover) fn open_strays(&self, id: &str) -> Offsets {
+        let open = self.differences(id).into_iter().rev();
+        let open =
+            open.filter(|one| one.is_open && one.entry.reason == FindingKind::WrittenAtTarget.as_str());
+        open.map(|ListedLoss { entry, .. }| ((entry.topic, entry.partition), entry.first_offset)).collect()
     }
 
     /// The losses and differences that nobody has accepted.

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use strait_client::Cluster;
-use strait_failover::Place;
 use strait_failover::verification::FindingKind::WrittenAtTarget;
+use strait_failover::{Offsets, Place};
 use strait_replicator_flow::clock::unix_ms;
 
 use super::super::VerifyError;
-use super::super::losses::{ListedLoss, Losses};
+use super::super::losses::Losses;
 use super::{bounds, unmapped};
 use crate::failover::FailoverContext;
 
@@ -32,6 +32,8 @@ impl UncopiedOffsets {
 /// Finds the records of other producers at the target of one flow.
 pub(in crate::failover) struct Strays<'a> {
     losses: Losses,
+    /// Those that were found before.
+    open: Offsets,
     flow: String,
     target: &'a Cluster,
     /// The producer ids under which flows write there.
@@ -45,7 +47,8 @@ impl<'a> Strays<'a> {
         target: &'a Cluster,
         of_flows: &'a BTreeSet<i64>,
     ) -> Self {
-        Self { losses: Losses::new(context.clone()), flow, target, of_flows }
+        let losses = Losses::new(context.clone());
+        Self { open: losses.open_strays(&flow), losses, flow, target, of_flows }
     }
 
     /// Stores a finding for those that are not reported yet. Returns the offset of the first that nobody has accepted.
@@ -56,13 +59,8 @@ impl<'a> Strays<'a> {
     ) -> Result<Option<i64>, VerifyError> {
         let (remote, metadata) = ((offsets.remote_topic.clone(), place.1), self.target.metadata().await);
         let Some(topic) = metadata.topics.get(&remote.0) else { return Ok(None) };
-        let open = self.losses.differences(&self.flow).into_iter().find(|ListedLoss { entry, is_open }| {
-            *is_open
-                && entry.reason == WrittenAtTarget.as_str()
-                && (&entry.topic, entry.partition) == (&place.0, place.1)
-        });
-        if let Some(open) = open {
-            return Ok(Some(open.entry.first_offset));
+        if let Some(first) = self.open.get(place) {
+            return Ok(Some(*first));
         }
         let (topic_id, mut known) = (bounds::short_id(topic.id), self.losses.findings_in(&self.flow, place));
         known.retain(topic_id, 0, None);
