@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_failover::aside::BlockingTransaction;
+use strait_failover::differences::Kind;
 use strait_failover::differences::State;
 use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_failover::readiness::Readiness;
@@ -220,6 +221,11 @@ impl HealthSource {
                 Some(latest.evaluated_at_ms) > last_step.map(|step| step.started_at_ms).or(one.ended_at_ms)
             })
         });
+        // A deleted topic is a problem of its own.
+        let undecided = readiness.iter().flat_map(|latest| &latest.differences);
+        let undecided = undecided.filter(|one| one.awaits_decision() && one.kind != Kind::Topic);
+        facts.undecided_differences =
+            undecided.map(|one| Finding::new(&one.name, &one.found, one.advice())).collect();
         facts.failed_checks = readiness.map(|latest| {
             latest.failures().map(|one| Finding::new(one.check.as_str(), &one.found, &one.fix)).collect()
         });

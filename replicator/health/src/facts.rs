@@ -54,6 +54,8 @@ pub struct FlowFacts {
     pub idle_patterns: Vec<Finding>,
     /// The checks of readiness that fail. `None` until they have run since the last move.
     pub failed_checks: Option<Vec<Finding>>,
+    /// The differences between its clusters that let a move pass, but that nobody has removed or accepted. Each has its name as the subject.
+    pub undecided_differences: Vec<Finding>,
     /// The errors by what is synced, such as `groups` or `acls`.
     pub failed_syncs: BTreeMap<String, String>,
     /// The warning and the error of a background task that keeps failing.

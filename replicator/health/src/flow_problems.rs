@@ -60,6 +60,7 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
             flow.failed_checks.iter().flatten().filter(|check| !is_repeated(&check.subject, &problems));
         let failed = Vec::from_iter(checks.map(|check| failed_check(flow, check)));
         problems.extend(failed);
+        problems.extend(undecided_differences(flow));
     }
     problems
 }
@@ -301,4 +302,18 @@ fn failed_check(flow: &FlowFacts, Finding { subject, found, fix }: &Finding) -> 
         message,
         NextStep::show(sentence(fix), &flow.id, Section::Readiness),
     )
+}
+
+fn undecided_differences(
+    FlowFacts { id, source, target, undecided_differences: all, .. }: &FlowFacts,
+) -> Option<Problem> {
+    let Finding { found, fix, .. } = all.first()?;
+    let message = match all.len() {
+        1 => format!("One difference between {source} and {target} is open: {found}."),
+        count => {
+            format!("{count} differences between {source} and {target} are open, such as this: {found}.")
+        }
+    };
+    let step = NextStep::show(sentence(fix), id, Section::Differences);
+    Some(Problem::new(Code::NotReady, id, "differences", message, step))
 }

@@ -42,7 +42,7 @@ pub enum Code {
     /// The subject is `groups`, `acls`, `client_quotas`, `scram_users` or `schemas`.
     SyncFailed,
     FirstCopy,
-    /// The subject is the check of readiness.
+    /// The subject is the check of readiness, or `differences`.
     NotReady,
 }
 

@@ -21,7 +21,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
         Some(Ok(missing)) => found.extend(missing.iter().map(|acl| needed_acl(facts, acl))),
         Some(Err(reason)) => {
             let what = "ACLs of groups and transactional ids are";
-            found.push(Difference::unknown(Kind::Acl, &["applications"], what, reason));
+            found.push(Difference::unreadable(Kind::Acl, &["applications"], what, reason));
         }
     }
     found.extend(access.rights_left_behind.iter().map(|right| {
@@ -50,7 +50,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
         }
         Err(reason) => {
             let what = format!("whether {standby} has the SCRAM users of applications is");
-            found.push(Difference::unknown(Kind::User, &["applications"], &what, reason));
+            found.push(Difference::unreadable(Kind::User, &["applications"], &what, reason));
         }
     }
     if facts.is_synced_elsewhere {
@@ -169,7 +169,7 @@ fn not_compared(SyncedFacts { kind, name, key, state, differing, .. }: &SyncedFa
         SyncState::Waiting => Difference::unread(*kind, &[], format!("{name} were not compared yet"))
             .with_fix("wait a few seconds, and check again"),
         SyncState::Failed(reason) => {
-            Difference::unknown(*kind, &[], &format!("{name} of both sides are"), reason)
+            Difference::unreadable(*kind, &[], &format!("{name} of both sides are"), reason)
         }
     })
 }
@@ -178,6 +178,8 @@ fn not_compared(SyncedFacts { kind, name, key, state, differing, .. }: &SyncedFa
 fn unsynced(facts: &Facts, (kind, command): (Kind, &str), one: &Unsynced) -> Difference {
     let (active, standby, what) = (&facts.source.alias, &facts.target.alias, &one.what);
     let found = match (&one.active, &one.standby) {
+        // The sync does not look for it at the standby, which may have it.
+        _ if one.why == WhyUnsynced::AllowsWrites => format!("{what} is not copied to {standby}"),
         (Some(here), Some(there)) => format!("{what} is {there} at {standby}, but {here} at {active}"),
         (None, Some(_)) => format!("{standby} has {what}, but {active} does not"),
         (_, None) => format!("{standby} lacks {what}"),

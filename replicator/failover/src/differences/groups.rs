@@ -30,7 +30,7 @@ fn only_at_standby(facts: &Facts, found: &mut Vec<Difference>) {
         })),
         Err(reason) => {
             let what = format!("whether {standby} has groups that {active} lacks is");
-            found.push(Difference::unknown(Kind::Group, &["standby"], &what, reason));
+            found.push(Difference::unreadable(Kind::Group, &["standby"], &what, reason));
         }
     }
 }

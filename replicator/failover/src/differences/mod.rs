@@ -89,9 +89,9 @@ pub enum State {
     Blocking,
     /// The same, even with `force`, because the standby keeps records for a shorter time.
     BlocksMove,
-    /// Only a person can remove it, but it holds nothing up.
+    /// Only a person can remove or accept it. The flow is not protected until then, but a move is possible.
     Warning,
-    /// Strait could not read one of the sides.
+    /// Strait could not read one of the sides, or has yet to. A failed read counts like a warning.
     Unknown,
     /// A person has accepted these very values.
     Accepted,
@@ -214,6 +214,11 @@ impl Difference {
             .with_fix("remove the cause, and evaluate readiness again")
     }
 
+    /// The same for a read that has failed. Some clusters never allow it, so a person can accept that.
+    fn unreadable(kind: Kind, parts: &[&str], what: &str, reason: &str) -> Self {
+        Self::unknown(kind, parts, what, reason).with_values(Some("unknown"), Some("unknown"))
+    }
+
     fn synced_elsewhere(kind: Kind, what: &str) -> Self {
         let found = format!("another instance syncs {what}, so their state is not known here");
         Self::unread(kind, &[ELSEWHERE], found).with_fix(
@@ -241,8 +246,13 @@ impl Difference {
 
     /// Only a difference with a value can be accepted by its name, because the acceptance is bound to the values.
     fn can_be_accepted(&self) -> bool {
-        matches!(self.state, State::Blocking | State::Warning)
+        matches!(self.state, State::Blocking | State::Warning | State::Unknown)
             && (self.active.is_some() || self.standby.is_some())
+    }
+
+    /// Whether it waits for a person although it lets a move pass. The others that do so fail a check of readiness.
+    pub fn awaits_decision(&self) -> bool {
+        matches!(self.state, State::Warning | State::Unknown) && self.accept_with.is_some()
     }
 
     /// Why a person cannot accept it by its name. `None` if they can, or have done so.
@@ -274,6 +284,14 @@ impl Difference {
                 let quote = if self.name.contains('*') { "'" } else { "" };
                 self.accept_with = Some(format!("strait repair accept {flow} {quote}{}{quote}", self.name));
             }
+        }
+    }
+
+    /// How to remove it, and how to accept it instead.
+    pub fn advice(&self) -> String {
+        match &self.accept_with {
+            Some(command) => format!("{}; to accept the difference, run `{command}`", self.fix),
+            None => self.fix.clone(),
         }
     }
 

@@ -52,7 +52,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     match &facts.log_starts {
         Ok(starts) => log_starts(facts, starts, found),
         Err(reason) => {
-            found.push(Difference::unknown(Kind::LogStart, &[], "the starts of the logs are", reason))
+            found.push(Difference::unreadable(Kind::LogStart, &[], "the starts of the logs are", reason))
         }
     }
 }

@@ -31,10 +31,12 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     found.extend(known.different_settings.iter().map(|text| {
         difference("settings", State::Warning, format!("at the target, the subject {text}"))
             .with_fix("change these settings in the target's Schema Registry, or check that producers do not depend on them")
+            .with_values(None::<&str>, Some(text))
     }));
     found.extend(known.first_conflict.iter().map(|conflict| match known.missing {
         0 => difference("versions", State::Warning, format!("records are readable, but the registries differ in {conflict}"))
-            .with_fix("permanently delete the schema version that is not needed"),
+            .with_fix("permanently delete the schema version that is not needed")
+            .with_values(None::<&str>, Some(conflict)),
         missing => {
             let text = format!("the target lacks {}, such as {conflict}", counted(missing, "schema version"));
             difference("versions", State::Blocking, text).with_fix(

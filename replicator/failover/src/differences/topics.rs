@@ -9,7 +9,7 @@ use crate::readiness::facts::{Facts, SourceTopic, TargetTopic, UncopiedTopic, Wh
 pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     found.extend(facts.not_copied.iter().map(|topic| uncopied(facts, topic)));
     for (alias, reason) in &facts.unknown_configs {
-        found.push(Difference::unknown(
+        found.push(Difference::unreadable(
             Kind::Config,
             &[alias],
             &format!("configs of topics at {alias} are"),
@@ -19,7 +19,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     let (active, standby) = match (&facts.source_topics, &facts.target_topics) {
         (Ok(active), Ok(standby)) => (active, standby),
         (Err(reason), _) | (_, Err(reason)) => {
-            return found.push(Difference::unknown(Kind::Topic, &[], "remote topics are", reason));
+            return found.push(Difference::unreadable(Kind::Topic, &[], "remote topics are", reason));
         }
     };
     let reasons = BTreeMap::from_iter(facts.not_copied.iter().map(|topic| (&topic.name, topic.why)));

@@ -71,10 +71,7 @@ impl Findings {
             State::Warning | State::Unknown => Level::Warning,
             State::Accepted | State::UntilMove | State::Lag | State::LeftOut => return,
         };
-        let fix = match accept_with.as_ref().filter(|_| level == Level::Failure) {
-            Some(command) => format!("{fix}; to accept the difference, run `{command}`"),
-            None => fix.clone(),
-        };
+        let fix = if level == Level::Failure { difference.advice() } else { fix.clone() };
         self.0.push(Finding { level, found: found.clone(), fix, is_acceptable: accept_with.is_some() });
     }
 
