@@ -35,15 +35,18 @@ pub(crate) struct Setting {
 
 impl Setting {
     pub(crate) fn of(path: String, key: &Key, value: Value) -> Self {
-        let is_default = key.default.is_some_and(|default| default() == value);
-        let origin = if is_default { Origin::Default } else { Origin::File };
+        Self::beside_default(path, key.default.map(|default| default()), value)
+    }
+
+    fn beside_default(path: String, default: Option<Value>, value: Value) -> Self {
+        let origin = if default.as_ref() == Some(&value) { Origin::Default } else { Origin::File };
         Self { key: path, value, origin, at_ms: None, by: None, reason: None }
     }
 }
 
 pub(crate) fn of_flow(desired: &DesiredFlow, path: impl Fn(&str) -> String) -> Vec<Setting> {
     let values = desired.flow.values().into_iter().map(|(key, value)| {
-        let setting = Setting::of(path(key.name()), key, value);
+        let setting = Setting::beside_default(path(key.name()), desired.flow.default_of(key), value);
         match desired.changed.get(key.name()) {
             Some(changed) => Setting {
                 origin: Origin::Rest,

@@ -175,6 +175,7 @@ mod tests {
         let dot = || ".".to_owned();
         let renamed = Default::default();
         ReplicationPolicy::Identity {
+            has_heartbeats: true,
             source_alias: "x".to_owned(),
             separator: dot(),
             internal_separator: dot(),

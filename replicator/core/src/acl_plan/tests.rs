@@ -36,6 +36,7 @@ fn identity() -> ReplicationPolicy {
 /// Some topics have remote names that they were given before.
 fn identity_but_for(renamed: &[&str]) -> ReplicationPolicy {
     ReplicationPolicy::Identity {
+        has_heartbeats: true,
         source_alias: "a".to_owned(),
         separator: ".".to_owned(),
         renamed: renamed.iter().map(|topic| (*topic).to_owned()).collect(),

@@ -15,12 +15,17 @@ const MOST_PENDING: u64 = 16;
 #[derive(Clone, Debug, Default)]
 pub struct PendingDeletions {
     /// The source's log start that was noted last.
-    noted_start: i64,
+    noted_start: Option<i64>,
     /// When each was noted, and the target offset below which records are to be deleted. The oldest is first.
     pending: VecDeque<(u64, i64)>,
 }
 
 impl PendingDeletions {
+    /// Takes the first log start that is seen for no deletion. The log of a copy can begin where the copying began.
+    pub fn begin_at(&mut self, log_start: i64) {
+        self.noted_start.get_or_insert(log_start);
+    }
+
     /// Whether the source's log start is to be translated now, for [`Self::on_translated`].
     pub fn needs_translation(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
         let is_due = self.pending.front().is_some_and(|(at_ms, _)| now_ms - at_ms >= delay_ms);
@@ -30,7 +35,7 @@ impl PendingDeletions {
     fn is_to_be_noted(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
         let is_spaced =
             self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
-        log_start > self.noted_start && is_spaced
+        log_start > self.noted_start.unwrap_or(0) && is_spaced
     }
 
     /// The source's log starts at `log_start`, whose record is at `target_offset`. Returns the offset below which the target's records are
@@ -46,7 +51,7 @@ impl PendingDeletions {
         self.pending.drain(..due.saturating_sub(1));
         let below = self.pending.front().filter(|_| due > 0).map(|(_, below)| target_offset.min(*below));
         if self.is_to_be_noted(log_start, delay_ms, now_ms) {
-            self.noted_start = log_start;
+            self.noted_start = Some(log_start);
             self.pending.push_back((now_ms, target_offset));
         }
         below
@@ -74,6 +79,16 @@ pub fn is_of_lost_log(reason: StateName) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_later_start_than_the_first_is_a_deletion() {
+        let mut deletions = PendingDeletions::default();
+        [500, 600].into_iter().for_each(|log_start| deletions.begin_at(log_start));
+        assert_eq!(
+            [500, 600].map(|log_start| deletions.needs_translation(log_start, 1_000, 0)),
+            [false, true]
+        );
+    }
     use crate::copy::Loss;
 
     const DELAY_MS: u64 = 16_000;

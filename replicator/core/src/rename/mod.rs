@@ -44,6 +44,8 @@ pub enum ReplicationPolicy {
         /// Other topics that have remote names of Default: MirrorMaker 2 gives them to each topic that
         /// ends with `heartbeats`.
         renamed: BTreeSet<String>,
+        /// Without this, a topic whose name ends with `heartbeats` is like any other.
+        has_heartbeats: bool,
     },
     /// A name built from `{source}` and `{topic}`.
     Template { template: TopicTemplate, source_alias: String },
@@ -65,7 +67,7 @@ impl ReplicationPolicy {
         match self {
             _ if is_canary_topic(topic) => format!("{CANARY_FROM}{source_alias}"),
             Self::Default { separator, .. } => format!("{source_alias}{separator}{topic}"),
-            Self::Identity { separator, renamed, .. }
+            Self::Identity { separator, renamed, has_heartbeats: true, .. }
                 if is_heartbeats(topic, separator) || renamed.contains(topic) =>
             {
                 format!("{source_alias}{separator}{topic}")
@@ -84,7 +86,7 @@ impl ReplicationPolicy {
     pub fn topic_source<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
         match self {
             Self::Default { separator, .. } => first_part(topic, separator),
-            Self::Identity { separator, .. } if is_heartbeats(topic, separator) => {
+            Self::Identity { separator, has_heartbeats: true, .. } if is_heartbeats(topic, separator) => {
                 first_part(topic, separator)
             }
             Self::Identity { source_alias, .. } => Some(source_alias),
@@ -100,7 +102,7 @@ impl ReplicationPolicy {
     pub fn upstream_topic<'a>(&self, topic: &'a str) -> Option<&'a str> {
         match self {
             Self::Default { separator, .. } => after_first_part(topic, separator),
-            Self::Identity { separator, .. } if is_heartbeats(topic, separator) => {
+            Self::Identity { separator, has_heartbeats: true, .. } if is_heartbeats(topic, separator) => {
                 after_first_part(topic, separator)
             }
             Self::Identity { source_alias, separator, renamed, .. } => {
@@ -157,8 +159,12 @@ impl ReplicationPolicy {
 
     /// MirrorMaker 2's liveness topic, at any hop.
     pub fn is_heartbeats_topic(&self, topic: &str) -> bool {
-        // With an empty separator, every letter looks like an alias.
-        topic == HEARTBEATS_TOPIC || self.original_topic(topic) == HEARTBEATS_TOPIC
+        match self {
+            Self::Identity { has_heartbeats: false, .. } => false,
+            Self::Named { otherwise, .. } => otherwise.is_heartbeats_topic(topic),
+            // With an empty separator, every letter looks like an alias.
+            _ => topic == HEARTBEATS_TOPIC || self.original_topic(topic) == HEARTBEATS_TOPIC,
+        }
     }
 
     /// MirrorMaker 2's topic of translated group offsets.

@@ -16,7 +16,13 @@ fn identity() -> ReplicationPolicy {
 fn identity_of(source_alias: &str) -> ReplicationPolicy {
     let (source_alias, separator) = (source_alias.to_owned(), ".".to_owned());
     let internal_separator = separator.clone();
-    ReplicationPolicy::Identity { source_alias, separator, internal_separator, renamed: BTreeSet::new() }
+    ReplicationPolicy::Identity {
+        source_alias,
+        separator,
+        internal_separator,
+        renamed: BTreeSet::new(),
+        has_heartbeats: true,
+    }
 }
 
 fn template(text: &str) -> ReplicationPolicy {
@@ -74,7 +80,13 @@ fn identity_keeps_names_that_were_given_before() {
     let (source_alias, separator) = ("a".to_owned(), ".".to_owned());
     let renamed = BTreeSet::from(["my-heartbeats".to_owned()]);
     let internal_separator = separator.clone();
-    let policy = ReplicationPolicy::Identity { source_alias, separator, internal_separator, renamed };
+    let policy = ReplicationPolicy::Identity {
+        source_alias,
+        separator,
+        internal_separator,
+        renamed,
+        has_heartbeats: true,
+    };
     assert_eq!(policy.remote_topic("a", "my-heartbeats"), "a.my-heartbeats");
     assert_eq!(policy.upstream_topic("a.my-heartbeats"), Some("my-heartbeats"));
     assert_eq!(policy.remote_topic("a", "your-heartbeats"), "your-heartbeats");

@@ -94,6 +94,7 @@ fn rules_without_an_alias_in_the_name_come_to_an_end() {
 #[test]
 fn names_that_lead_back_and_names_that_stay_are_copied_both_ways() {
     let identity = ReplicationPolicy::Identity {
+        has_heartbeats: true,
         source_alias: "x".to_owned(),
         separator: ".".to_owned(),
         internal_separator: ".".to_owned(),

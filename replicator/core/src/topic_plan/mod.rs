@@ -7,6 +7,8 @@ mod configs;
 mod drift;
 // What may change in a topic that the flow did not create.
 mod originals;
+// Configs that only the active side has.
+mod producer_configs;
 // Settings that a target does not take.
 mod refusals;
 // How many replicas new topics get.
@@ -21,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use configs::{AGE_LIMITS, ConfigRules, DEFAULT_CONFIG_EXCLUDES, DefaultsFrom, is_of_one_cluster};
 pub use drift::{ConfigDrift, DriftKind};
 pub use originals::{MAX_COMPACTION_LAG, Original, Pairing, filler_lag_ms, leave_foreign_values};
+pub use producer_configs::{PRODUCER_CONFIGS, due_at_opening, value_for_copies};
 pub use refusals::{Attempt, Trial, UnmadeChanges, Verdict};
 pub use replicas::{internal_replicas, remote_replicas};
 pub use request_limit::RequestLimit;

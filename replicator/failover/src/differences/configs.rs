@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use strait_replicator_core::topic_plan::{AGE_LIMITS, ConfigEntry, ConfigOrigin, ShorterRetention};
+use strait_replicator_core::topic_plan::{
+    AGE_LIMITS, ConfigEntry, ConfigOrigin, PRODUCER_CONFIGS, ShorterRetention,
+};
 
 use super::{Difference, Kind, State};
 
@@ -27,6 +29,8 @@ pub const COMPARED_CONFIGS: [&str; 10] = [
 pub struct ConfigPolicy {
     /// The flow copies the configs that are set on a topic.
     pub is_synced: bool,
+    /// A move sets the configs that are meant for producers.
+    pub is_standby: bool,
     /// Those of [`COMPARED_CONFIGS`] that all of `flows` exclude.
     pub excluded: BTreeSet<&'static str>,
     /// The flows of the pair that the user has configured.
@@ -83,7 +87,8 @@ impl ConfigPair<'_> {
         let mut found = self.shorter_retention(policy);
         for entry in self.configs[0] {
             let (name, Some(value)) = (entry.name.as_str(), entry.value.as_deref()) else { continue };
-            if AGE_LIMITS.contains(&name) {
+            let is_set_by_move = policy.is_standby && policy.is_synced && PRODUCER_CONFIGS.contains(&name);
+            if AGE_LIMITS.contains(&name) && !is_set_by_move {
                 found.extend(self.age_limit(name, value));
                 continue;
             }
@@ -100,6 +105,7 @@ impl ConfigPair<'_> {
             let is_set = matches!(entry.origin, ConfigOrigin::Topic | ConfigOrigin::DynamicBroker);
             let is_smaller = other.parse::<i64>().ok() < value.parse().ok();
             found.push(match () {
+                () if is_set_by_move => difference.in_state(State::UntilMove),
                 () if policy.excluded.contains(name) => difference,
                 () if policy.is_synced && is_set => difference.in_state(State::Lag),
                 () if name == MAX_MESSAGE_BYTES && is_smaller => difference

@@ -140,8 +140,14 @@ impl Flow {
         let by_rule = match self.rename {
             Rename::Default => ReplicationPolicy::Default { separator, internal_separator },
             Rename::Identity => {
-                let renamed = self.renamed_before.clone();
-                ReplicationPolicy::Identity { source_alias, separator, internal_separator, renamed }
+                let (renamed, has_heartbeats) = (self.renamed_before.clone(), !self.standby);
+                ReplicationPolicy::Identity {
+                    source_alias,
+                    separator,
+                    internal_separator,
+                    renamed,
+                    has_heartbeats,
+                }
             }
             Rename::Template => {
                 let template = TopicTemplate::parse_template(&self.rename_template)

@@ -235,7 +235,8 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         restarted_at_ms: 0,
         problems: Vec::new(),
     };
-    for (name, setting) in settings {
+    let others = settings.iter().filter(|(name, _)| *name != Flow::STANDBY);
+    for (name, setting) in settings.get_key_value(Flow::STANDBY).into_iter().chain(others) {
         if name.starts_with(DOCUMENT) {
             continue;
         }
@@ -286,6 +287,11 @@ fn request(place: &str, name: &str, setting: &Setting) -> Option<(TopicPartition
 }
 
 impl DesiredFlow {
+    /// Whether it runs only while the clients of the opposite flow are away.
+    pub(crate) fn is_way_back(&self) -> bool {
+        self.derived.is_some() || self.is_paused_by_user
+    }
+
     /// As the flow's tasks get it.
     pub(super) fn settings(&self, is_known: bool) -> FlowSettings {
         FlowSettings {
@@ -351,6 +357,12 @@ mod tests {
         assert_eq!((flow.flow.paused, flow.is_paused_by_user, flow.flow.rate_limit_bytes), (true, true, 5));
         assert_eq!(flow.flow.topics, ["orders"]);
         assert_eq!(flow.changed.keys().collect::<Vec<_>>(), ["paused", "topics"]);
+    }
+
+    #[test]
+    fn a_changed_setting_takes_the_place_of_a_standbys_default() {
+        let flow = &changed("a--b", "b", &[("checkpoints", "true"), ("standby", "true")])["a--b"].flow;
+        assert!(flow.checkpoints && flow.keeps_offsets("orders"));
     }
 
     #[test]

@@ -106,6 +106,10 @@ pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String>
         if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery };
     reverse.isolation = flow.isolation;
     reverse.timestamps = flow.timestamps;
+    if flow.standby {
+        (reverse.standby, reverse.offset_syncs) = (true, flow.offset_syncs);
+        (reverse.follow_deletions_after_ms, reverse.fills_originals) = (flow.follow_deletions_after_ms, true);
+    }
     with_inverse_names(reverse, flow, copied)
 }
 

@@ -1,7 +1,7 @@
 //! What the checks of groups, permissions and schemas say besides the differences that they show.
 
 use super::{Findings, changelogs};
-use crate::differences::{Difference, State};
+use crate::differences::{Difference, Kind, State};
 use crate::readiness::Check;
 use crate::readiness::facts::{Facts, SyncState};
 use crate::readiness::text::counted;
@@ -57,7 +57,9 @@ pub(super) fn permissions(facts: &Facts, differences: &[Difference], findings: &
     }));
     let granted = differences
         .iter()
-        .filter(|one| one.state == State::UntilMove && !one.name.starts_with("acl/topic"))
+        .filter(|one| {
+            (one.kind, one.state) == (Kind::Acl, State::UntilMove) && !one.name.starts_with("acl/topic")
+        })
         .count();
     if granted > 0 {
         parts.push(format!(

@@ -2,6 +2,8 @@
 
 // The keys `compression` and `compression_level`.
 mod compression;
+// The key `standby`.
+mod standby;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +37,10 @@ keys! {
         }
 
         "Source and target" {
+            /// Makes the target a standby to which applications can move unchanged. This changes the defaults of other keys: topics keep
+            /// their names and offsets, all groups and all configs that applications depend on are copied, deletions are followed after a
+            /// day, and none of MirrorMaker 2's topics is written.
+            standby: bool = false, example: "true";
             /// Name of the source in remote topic names and in MirrorMaker 2's records. Default: `source`.
             source_alias: Option<String> = None, allowed: "letters, digits, `.`, `_` and `-`; may be empty",
                 example: "\"lab\"";
@@ -116,7 +122,8 @@ keys! {
         "ACLs, quotas and users" {
             /// Copies ACLs of source topics to their remote topics, except for the WRITE permission. ACLs that Strait
             /// created are deleted when the source no longer has them. A topic is not copied while its copy would be more open than the
-            /// original. With `false`, Strait also copies a secured source to a target without an authorizer.
+            /// original, and applications are denied writes to new copies. With `false`, Strait does neither, and also copies a secured
+            /// source to a target without an authorizer.
             sync_topic_acls: bool = true, example: "false", is_live: true;
             /// Interval at which ACLs are synced.
             acl_interval_ms as "sync_topic_acls_interval_ms": u64 = 10_000,
@@ -312,8 +319,11 @@ keys! {
         besides {
             /// With `rename = "identity"`: topics that were copied under another name before.
             renamed_before: BTreeSet<String>,
+            /// It is a derived way back, whose target may have older records than its source ever had.
+            fills_originals: bool,
         }
 
+        prepared by standby::switch_defaults;
         settled by compression::settle;
     }
 }

@@ -11,8 +11,8 @@
 /// The documentation is what users read, its first sentence also in the template. After the default come fields of `Key`.
 /// Keys under `required` have no default. `field as "key"` is for a key with another name than its field. Fields under
 /// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
-/// with the names of the keys that were read. `settled by function;` names a function that adjusts the
-/// table whenever values have been read into it.
+/// with the names of the keys that were read. `prepared by function;` names a function that sees the values before they are taken, and
+/// `settled by function;` one that adjusts the table afterwards.
 macro_rules! keys {
     (
         $(#[doc = $about:literal])+
@@ -30,6 +30,7 @@ macro_rules! keys {
                 $other:ident: $other_type:ty,
             )+ })?
             $(given in $given:ident;)?
+            $(prepared by $prepare:path;)?
             $(settled by $settle:path;)?
         }
     ) => {
@@ -95,6 +96,7 @@ macro_rules! keys {
                 &mut self,
                 values: &mut $crate::configuration::key::TableReader,
             ) -> Result<(), serde_json::Error> {
+                $($prepare(self, values)?;)?
                 $($(values.take($crate::configuration::key::name!($field $($name)?), &mut self.$field)?;)+)*
                 $($settle(self);)?
                 Ok(())

@@ -46,6 +46,11 @@ impl TableReader {
         Ok(())
     }
 
+    /// Adds a value, unless the table has one for that key.
+    pub(in crate::configuration) fn imply(&mut self, name: &str, value: Value) {
+        self.0.entry(name).or_insert(value);
+    }
+
     pub(in crate::configuration) fn required<T: DeserializeOwned, E: Error>(
         &mut self,
         name: &'static str,

@@ -68,12 +68,15 @@ impl CopyTask {
             return;
         }
         let (now_ms, mut starts, mut asked) = (self.now_ms(), Vec::new(), ByPartition::<Vec<i64>>::new());
-        for (index, copied) in self.copied.iter().enumerate() {
-            let Some(copied) = copied.as_ref().filter(|copied| copied.is_following_source()) else {
+        for (index, copied) in self.copied.iter_mut().enumerate() {
+            let Some(copied) = copied.as_mut().filter(|copied| copied.is_following_source()) else {
                 continue;
             };
             let (name, source_offset) = (copied.assignment.name.clone(), copied.source.begin);
             let delay_ms = self.context.flow.deletion_delay_ms(&name.topic);
+            if self.context.flow.fills_originals {
+                copied.deletions.begin_at(source_offset);
+            }
             if delay_ms
                 .is_some_and(|delay_ms| copied.deletions.needs_translation(source_offset, delay_ms, now_ms))
             {

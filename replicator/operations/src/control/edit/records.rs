@@ -52,8 +52,11 @@ impl Records {
         if (is_written(PAUSED) || self.removed.iter().any(|name| name == PAUSED)) && !is_written(PAUSE_END) {
             self.removed.push(PAUSE_END.to_owned());
         }
+        // An override of `standby` changes the defaults that the other overrides replace.
+        let standby = self.applied_to(stored.clone()).remove(Flow::STANDBY);
+        let switched = of_file.zip(standby).and_then(|(flow, one)| with_override(flow, Flow::STANDBY, &one));
         let is_of_file = |(name, setting): &mut (String, Setting)| {
-            of_file.is_some_and(|flow| {
+            switched.as_ref().filter(|_| name != Flow::STANDBY).or(of_file).is_some_and(|flow| {
                 is_override(name) && with_override(flow, name, setting).as_ref() == Some(flow)
             })
         };

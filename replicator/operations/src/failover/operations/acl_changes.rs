@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{self, AclChanges, ClusterAcls, FirstAcls, Reconciliation};
-use strait_failover::placement::Placement;
+use strait_failover::placement::{Placement, UnknownSide};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::{Permission, TopicAcl};
@@ -18,6 +18,7 @@ use tokio::time::timeout;
 use super::FailoverOperations;
 use super::grants::read_acls;
 use super::outcome::NotDone;
+use super::producer_configs;
 use super::progress::Leg;
 use super::steps::Steps;
 use crate::control::{Control, Document};
@@ -217,30 +218,44 @@ pub(super) async fn keep_stored(operations: &FailoverOperations) {
     let mut task = Periodic::new(
         &context.status,
         INTERVAL,
-        "failed to store the ACL changes that a failover would apply, retrying",
+        "failed to store the ACLs and configs that a failover would apply, retrying",
     );
     loop {
         task.next_round().await;
         for flow in &context.control.applied_flows().flows {
-            if flow.paused || !follows_changes(&context.control, flow) || context.is_away(&flow.source) {
-                continue;
+            if !flow.paused && !context.is_away(&flow.source) {
+                task.report(&flow.id(), store_for_failover(operations, flow).await);
             }
-            task.report(&flow.id(), store_for_failover(operations, flow).await);
         }
     }
 }
 
 async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Result<(), NotDone> {
-    let (context, control, id) = (&operations.context, &operations.context.control, flow.id());
+    let (context, id) = (&operations.context, flow.id());
     let record = context.control.placement(flow);
     let has_clients = |record: &Placement| record.writes_at(None) == Some(&flow.source) || record.is_split();
     let is_active =
         !operations.runs(flow) && record.as_ref().is_ok_and(|record| record.as_ref().is_none_or(has_clients));
     // The daemon that runs the flow does it, with the flow's connections.
     let Some(handle) = context.synced_here(&id).filter(|_| is_active) else { return Ok(()) };
-    let found =
-        read_changes(context, &Leg::new(context, flow.clone(), handle.source, handle.target)?, Vec::new())
-            .await?;
+    let leg = &Leg::new(context, flow.clone(), handle.source, handle.target)?;
+    // A topic whose configs Strait may not read must not keep the ACLs from being stored.
+    let (configs, acls) =
+        tokio::join!(producer_configs::store_due(context, leg), store_changes(operations, leg, record));
+    acls.and(configs)
+}
+
+async fn store_changes(
+    operations: &FailoverOperations,
+    leg: &Leg,
+    record: Result<Option<Placement>, UnknownSide>,
+) -> Result<(), NotDone> {
+    let (context, control, flow, id) =
+        (&operations.context, &operations.context.control, &leg.flow, leg.flow.id());
+    if !follows_changes(control, flow) {
+        return Ok(());
+    }
+    let found = read_changes(context, leg, Vec::new()).await?;
     if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {
         return Ok(());
     }

@@ -8,12 +8,12 @@ use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{Instant, timeout};
 
-use super::age_limits;
 use super::aside::{self, Topics};
 use super::deleted_topics;
 use super::gateways::GatewaySteps;
 use super::grants::Needs;
 use super::outcome::{Done, NotDone, Tried, unchanged};
+use super::producer_configs;
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::strays::{self, Moment};
@@ -121,6 +121,7 @@ impl Steps {
     async fn prepare_closing(&self, direction: Direction, findings: &mut Findings) -> Tried {
         Box::pin(self.await_configs(direction, findings)).await;
         Box::pin(self.check_retention(findings)).await?;
+        Box::pin(producer_configs::store_due(&self.context, &self.leg(direction).await?)).await?;
         Box::pin(self.prepare_deletions(direction, findings)).await?;
         // Closing repeats whatever fails here, and reports the error.
         let prepared = async {
@@ -289,9 +290,11 @@ impl Steps {
     pub(super) async fn let_in(&self, side: Side, findings: &mut Findings) -> Result<Tried, NotDone> {
         let operation = &self.asked;
         let schemas = self.open_schemas(side, operation, findings).await;
+        // The first record of a producer is to meet these configs, but a failure must not keep the producers out.
+        let configured = producer_configs::restore(self, side, findings).await;
         let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
         self.serve_clients(side).await?;
-        age_limits::restore(self, side, findings).await?;
+        configured?;
         Ok(with_schemas(opened, schemas))
     }
 

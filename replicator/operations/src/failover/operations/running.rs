@@ -21,7 +21,7 @@ use super::progress::Leg;
 use super::resumption::pass_copies;
 use super::starting::Starting;
 use super::steps::Steps;
-use super::{age_limits, aside, deleted_topics, grants, positions};
+use super::{aside, deleted_topics, grants, positions, producer_configs};
 use crate::control::Edit;
 use crate::control::way_back::names_to_keep;
 use crate::failover::way_back::{corrections, narrowed, with_moved_topics};
@@ -192,7 +192,7 @@ impl Steps {
         if !corrections.is_empty() {
             self.edit(&id, Edit::Change(corrections)).await?;
         }
-        age_limits::lift(self, standby, findings).await?;
+        producer_configs::lift(self, standby, findings).await?;
         // The active cluster needs a copy, so a move also resumes a flow that a user or the configuration file has paused.
         self.context.set_paused(&id, false, self.author()).await.map_err(NotDone::not_yet)?;
         let records = aside::stored(&self.context, &flow)?.unwrap_or_default().records();
@@ -228,8 +228,8 @@ impl Steps {
             let Some(owner) = state.owner(shard).filter(|owner| !owner.instance.is_empty()) else { continue };
             if !self.liveness.is_abandoned(shard, &owner) {
                 return Err(NotDone::not_yet(format!(
-                    "the instance {} is still writing for {shard}",
-                    owner.instance
+                    "Strait is stopping {shard}, and its daemon {} has not yet confirmed that it no longer writes to {}",
+                    owner.instance, flow.target
                 )));
             }
             let released = Value::Owner { instance: String::new(), generation: owner.generation + 1 };

@@ -126,6 +126,7 @@ pub(in crate::failover) fn config_policy(context: &FailoverContext, flow: &Flow)
         |name: &&str| rules.iter().all(|rules| rules.as_ref().is_ok_and(|rules| rules.is_excluded(name)));
     ConfigPolicy {
         is_synced: flow.sync_topic_configs,
+        is_standby: flow.standby,
         excluded: COMPARED_CONFIGS.into_iter().filter(is_excluded).collect(),
         flows: flows.iter().map(Flow::id).collect(),
     }

@@ -1,36 +1,42 @@
-//! Lifts the limits on the age of records at the side that clients have left, and restores them when clients return.
+//! Topic configs that are meant for producers, and that only the side at which clients work has.
 //!
-//! Such a limit is meant for producers. After an outage, it would refuse the records that are copied back.
+//! After an outage, a limit on the age of records would refuse those that are copied back, and `LogAppendTime` would replace their
+//! timestamps. So a move lifts these at the side that clients leave, and sets them at the side that it opens.
 
 use std::collections::BTreeMap;
 
 use strait_client::{Cluster, TopicConfigChange};
 use strait_failover::operation::Side;
 use strait_failover::report::Findings;
-use strait_replicator_core::topic_plan::ConfigOrigin;
+use strait_replicator_core::topic_plan::{ConfigOrigin, PRODUCER_CONFIGS, due_at_opening, value_for_copies};
 use strait_replicator_flow::alter_configs::alter_topic_configs;
+use strait_replicator_flow::configuration::Flow;
 
 use super::outcome::{NotDone, counted};
+use super::progress::Leg;
 use super::steps::Steps;
+use super::topic_configs::configs_at;
 use crate::control::Document;
+use crate::failover::FailoverContext;
 use crate::failover::records::AGE_LIMITS;
 
 /// It is stored at the cluster whose topics it describes, before they are changed.
 const LIFTED: &Document<Lifted> = &Document::new("lifted-age-limits");
 
-/// The earlier values by topic and config. `None` stands for one that the topic has inherited from the brokers.
+/// The values that are due when clients arrive, by topic and config. `None` stands for one that the topic inherits from the brokers.
 type Lifted = BTreeMap<String, BTreeMap<String, Option<String>>>;
 
 /// Lifts the limits of the operation's topics. The copy does not wait for a cluster that refuses that.
 pub(super) async fn lift(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
     let alias = steps.alias(side)?;
     match try_lifting(steps, side).await {
-        Ok(0) => {}
-        Ok(topics) => findings.note(format!(
-            "{} is lifted for {} at {alias} until clients return there",
-            AGE_LIMITS[0],
-            counted(topics, "topic")
-        )),
+        Ok(changes) => {
+            if let Some(config) = changes.iter().flat_map(|change| change.set.keys()).min() {
+                let topics = counted(changes.len(), "topic");
+                findings
+                    .note(format!("{config} is lifted for {topics} at {alias} until clients return there"));
+            }
+        }
         Err(error) => findings.note(format!(
             "topics at {alias} may refuse old records, because Strait could not lift {}: {error}",
             AGE_LIMITS[0]
@@ -39,14 +45,15 @@ pub(super) async fn lift(steps: &Steps, side: Side, findings: &mut Findings) -> 
     Ok(())
 }
 
-async fn try_lifting(steps: &Steps, side: Side) -> Result<usize, NotDone> {
+async fn try_lifting(steps: &Steps, side: Side) -> Result<Vec<TopicConfigChange>, NotDone> {
     let (flow, cluster) = (steps.configured_flow()?, steps.cluster(side).await?);
     // If a user has configured both flows, each cluster has applications of its own.
     if !steps.context.control.has_derived_flow(&flow) {
-        return Ok(0);
+        return Ok(Vec::new());
     }
+    let names: &[&str] = if flow.standby { &PRODUCER_CONFIGS } else { &AGE_LIMITS };
     let described = cluster
-        .describe_some_topic_configs(&steps.topics_at(side).await?, &AGE_LIMITS)
+        .describe_some_topic_configs(&steps.topics_at(side).await?, names)
         .await
         .map_err(NotDone::not_yet)?;
     let (mut lifted, mut changes) = (stored(steps, side)?, Vec::new());
@@ -54,28 +61,59 @@ async fn try_lifting(steps: &Steps, side: Side) -> Result<usize, NotDone> {
     for (topic, configs) in described.into_iter().filter_map(|(topic, configs)| Some((topic, configs.ok()?)))
     {
         let mut set = BTreeMap::new();
-        for config in configs.into_iter().filter(|config| AGE_LIMITS.contains(&config.name.as_str())) {
-            if config.value.as_ref().and_then(|ms| ms.parse::<i64>().ok()).is_some_and(|ms| ms < i64::MAX) {
+        for config in configs.into_iter().filter(|config| names.contains(&config.name.as_str())) {
+            if let Some(value) = config.value.as_ref().and_then(|value| value_for_copies(&config.name, value))
+            {
                 let own_value =
                     config.value.filter(|_| ConfigOrigin::from_source(config.source) == ConfigOrigin::Topic);
                 lifted.entry(topic.clone()).or_default().insert(config.name.clone(), own_value);
-                set.insert(config.name, i64::MAX.to_string());
+                set.insert(config.name, value);
             }
         }
         changes.extend((!set.is_empty()).then(|| TopicConfigChange { topic, set, delete: Vec::new() }));
     }
     if changes.is_empty() {
-        return Ok(0);
+        return Ok(changes);
     }
     store(steps, side, &lifted).await?;
     let refused = alter(&cluster, &changes).await?;
-    let Some((topic, error)) = refused.first_key_value() else { return Ok(changes.len()) };
+    let Some((topic, error)) = refused.first_key_value() else { return Ok(changes) };
     lifted.retain(|topic, _| !refused.contains_key(topic));
     store(steps, side, &lifted).await?;
     Err(NotDone::lasting(format!("{topic}: {error}")))
 }
 
-/// Restores the limits of the operation's topics.
+/// Stores at a standby the values in which the active side differs from it. A failover could not ask for them.
+pub(super) async fn store_due(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
+    let (Leg { flow, .. }, control) = (leg, &context.control);
+    let Flow { source, target, .. } = flow;
+    if !flow.standby || !flow.sync_topic_configs {
+        return Ok(());
+    }
+    let topics = leg.topics().await?;
+    let remote_topics = Vec::from_iter(topics.iter().map(|topic| leg.remote_topic(topic)));
+    let (active, standby) = tokio::try_join!(
+        configs_at((&leg.source, source), &topics, &PRODUCER_CONFIGS),
+        configs_at((&leg.target, target), &remote_topics, &PRODUCER_CONFIGS)
+    )?;
+    let before = control.intact_document_at(target, &flow.pair_id(), LIFTED).unwrap_or_default();
+    let mut due = before.clone();
+    for (topic, remote) in topics.iter().zip(remote_topics) {
+        if let Some((active, standby)) = active.get(topic).zip(standby.get(&remote)) {
+            due.insert(
+                remote,
+                due_at_opening(active, standby).map(|(name, value)| (name, Some(value))).collect(),
+            );
+        }
+    }
+    due.retain(|_, configs| !configs.is_empty());
+    if due == before {
+        return Ok(());
+    }
+    control.write_document_at(target, &flow.pair_id(), LIFTED, &due).await.map_err(NotDone::not_yet)
+}
+
+/// Gives the operation's topics the values that are due.
 pub(super) async fn restore(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
     let mut lifted = stored(steps, side)?;
     if lifted.is_empty() {
@@ -91,8 +129,7 @@ pub(super) async fn restore(steps: &Steps, side: Side, findings: &mut Findings) 
     let (alias, refused) = (steps.alias(side)?, alter(&steps.cluster(side).await?, &changes).await?);
     if let Some((topic, error)) = refused.first_key_value() {
         findings.note_gap(format!(
-            "{} is still lifted for {} at {alias}, such as {topic}: {error}",
-            AGE_LIMITS[0],
+            "the type of timestamps or their limits are not set for {} at {alias}, such as {topic}: {error}",
             counted(refused.len(), "topic")
         ));
     }
