@@ -5,15 +5,25 @@ mod prompt;
 // What is asked, and which answers are valid.
 mod questions;
 
+use std::collections::BTreeSet;
+use std::fs::OpenOptions;
+use std::io::Write;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde_json::{Value, json};
+use strait_client::{ClientConfig, Cluster};
 use strait_replicator::check::CheckOptions;
+use strait_replicator::config::{Configuration, Gateway};
+use tokio::time::timeout;
 
 use super::check::check_and_print;
-use super::kafka::Output;
+use super::kafka::{Output, run_async};
 use crate::{Cause, Failure, import, load, output, private_file};
+
+/// The check that follows explains why a cluster does not answer.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 #[command(
@@ -32,10 +42,13 @@ pub(crate) struct Arguments {
     /// A topic to copy, by name or regular expression, such as orders.*; can be repeated. Default: all.
     #[arg(long = "topic", value_name = "PATTERN")]
     topics: Vec<String>,
+    /// Make the target a standby, to which applications can move with the same topic names and offsets, and prepare for a gateway.
+    #[arg(long, conflicts_with = "keep_names")]
+    standby: bool,
     /// Give topics the same names on the target as on the source, without the source cluster's alias as a prefix.
     #[arg(long)]
     keep_names: bool,
-    /// Prepare for a gateway, which moves running clients between the clusters, at this address. Topics then keep their names and offsets.
+    /// Address of the gateway, which moves running clients between the clusters. It implies --standby. Default: 127.0.0.1:19292.
     #[arg(long, value_name = "HOST:PORT", value_parser = questions::gateway_address)]
     gateway: Option<String>,
     /// Address of the console, the REST API and the metrics. Default: 127.0.0.1:8080.
@@ -70,8 +83,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // The file is written first, so that a failed check does not cost the answers.
     output::tell(&format!("wrote {}; checking it", file.display()));
     let options = CheckOptions { skips_failover: arguments.no_failover, ..CheckOptions::default() };
-    let checked = load::configuration(file)
-        .and_then(|configuration| check_and_print(&configuration, &options, Output::Table));
+    let checked = load::configuration(file).and_then(|mut configuration| {
+        if gateway.is_some() {
+            add_brokers(file, &mut configuration)?;
+        }
+        check_and_print(&configuration, &options, Output::Table)
+    });
     output::tell(&match checked {
         Ok(()) => format!("Start the copy with `strait replicate --config {}`.", file.display()),
         Err(_) => format!("Fix the problems, then run `strait check {}`.", file.display()),
@@ -85,20 +102,53 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     checked
 }
 
+/// Gives the gateway a port for each broker that the clusters have now. If one does not answer, the default ids stay.
+fn add_brokers(file: &Path, configuration: &mut Configuration) -> Result<(), Failure> {
+    let mut listed = Vec::new();
+    run_async(async {
+        for cluster in configuration.clusters.values() {
+            listed.push(broker_ids(cluster.client_config()).await);
+        }
+        Ok(())
+    })?;
+    let (Some(listed), mut changed) = (listed.into_iter().collect::<Option<Vec<_>>>(), configuration.clone())
+    else {
+        return Ok(());
+    };
+    let ids = Vec::from_iter(BTreeSet::from_iter(listed.concat()).iter().map(i32::to_string)).join(",");
+    changed.gateway.get_or_insert_default().broker_ids.clone_from(&ids);
+    // The check names the brokers whose ids are too large for a port.
+    if changed.validate().is_empty() {
+        let line = format!("broker_ids = '{ids}' # Add the id of each new broker.\n");
+        OpenOptions::new().append(true).open(file)?.write_all(line.as_bytes())?;
+        *configuration = changed;
+    }
+    Ok(())
+}
+
+async fn broker_ids(config: ClientConfig) -> Option<Vec<i32>> {
+    let cluster = timeout(ANSWER_LIMIT, Cluster::connect(config)).await.ok()?.ok()?;
+    Some(cluster.metadata().await.brokers.keys().copied().collect())
+}
+
 fn tables(arguments: &Arguments) -> Result<Value, Failure> {
     let (mut topics, mut keeps_names) = (arguments.topics.clone(), arguments.keep_names);
-    let mut gateway = arguments.gateway.clone();
+    let (mut is_standby, mut gateway) =
+        (arguments.standby || arguments.gateway.is_some(), arguments.gateway.clone());
     let [(source, of_source), (target, of_target)] = match (&arguments.source, &arguments.target) {
         (Some(source), Some(target)) => [source, target]
             .map(|(alias, address)| (alias.clone(), json!({ "bootstrap": questions::addresses(address) }))),
         _ => {
+            is_standby = is_standby || !keeps_names && questions::is_standby()?;
             let source = questions::cluster("source", None)?;
             let target = questions::cluster("target", Some(&source.0))?;
             if topics.is_empty() {
                 topics = questions::topics()?;
             }
-            if !keeps_names && gateway.is_none() {
-                (keeps_names, gateway) = questions::names_and_gateway(&source.0)?;
+            match is_standby {
+                true if gateway.is_none() => gateway = Some(questions::gateway()?),
+                false if !keeps_names => keeps_names = questions::keeps_names(&source.0)?,
+                _ => {}
             }
             [source, target]
         }
@@ -107,13 +157,14 @@ fn tables(arguments: &Arguments) -> Result<Value, Failure> {
         topics.push(".*".to_owned());
     }
     let mut flow = json!({ "source": source, "target": target, "topics": topics });
-    if keeps_names || gateway.is_some() {
+    if is_standby {
+        flow["standby"] = true.into();
+    } else if keeps_names {
         flow["rename"] = "identity".into();
     }
     let mut tables = json!({ "clusters": { source: of_source, target: of_target }, "flows": [flow] });
-    if let Some(address) = gateway {
-        tables["flows"][0]["offsets"] = "same".into();
-        tables["gateway"] = json!({ "listen": address });
+    if is_standby {
+        tables["gateway"] = json!({ "listen": gateway.unwrap_or_else(|| Gateway::default().listen) });
     }
     Ok(tables)
 }

@@ -10,6 +10,7 @@ fn a_wrong_answer_is_asked_again_and_a_password_is_never_written() {
     let (terminal, east, west) = (Terminal::new(|_| Value::Null), hang_up(), hang_up());
     // Only the last answer to each question is valid.
     let answers: &[&[&str]] = &[
+        &["backup", "mirror"],
         &["a b", "east"],
         &["127.0.0.1", &east],
         &["no"],
@@ -32,14 +33,14 @@ fn a_wrong_answer_is_asked_again_and_a_password_is_never_written() {
     for part in ["'orders'", "'pay.*'", "'a{1,2}'", "${env:KAFKA_PASSWORD}", "identity", "127.0.0.1:9000"] {
         assert!(file.contains(part), "{part}: {file}");
     }
-    assert!(!file.contains("gateway") && !file.contains("offsets"), "{file}");
+    assert!(!file.contains("gateway") && !file.contains("standby"), "{file}");
     assert!(![file, out, error].concat().contains("S3cret"));
 }
 
 #[test]
-fn a_gateway_gets_equal_names_and_offsets() {
+fn a_standby_with_a_gateway_is_the_default() {
     let (east, west) = (hang_up(), hang_up());
-    let answers = format!("east\n{east}\n\n\nwest\n{west}\n\n\n\ngateway\n0.0.0.0:9092\nlocalhost:9092\n");
+    let answers = format!("\neast\n{east}\n\n\nwest\n{west}\n\n\n\n0.0.0.0:9092\nlocalhost:9092\n");
     let options = format!("init --source east={east} --target west={west} --gateway");
     for line in ["init", &format!("{options} localhost:9092")] {
         let terminal = Terminal::new(|_| Value::Null);
@@ -51,7 +52,7 @@ fn a_gateway_gets_equal_names_and_offsets() {
         terminal.write("stdin", &answers);
         terminal.expect(line, 3, &["wrote strait.toml"]);
         let file = std::fs::read_to_string(terminal.path("strait.toml")).expect("the file").replace('"', "'");
-        for part in ["rename = 'identity'", "offsets = 'same'", "[gateway]\nlisten = 'localhost:9092'"] {
+        for part in ["standby = true", "[gateway]\nlisten = 'localhost:9092'"] {
             assert!(file.contains(part), "{part}: {file}");
         }
     }

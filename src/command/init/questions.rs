@@ -82,19 +82,21 @@ fn topic_pattern(pattern: &str) -> Result<String, String> {
     validate("east", &json!({ "bootstrap": [PLACEHOLDER] }), pattern).map(|()| pattern.to_owned())
 }
 
-/// Whether topics keep their names, and the address of a gateway. The gateway is a further choice and not a further question, so that
-/// scripts can keep piping in the same answers.
-pub(super) fn names_and_gateway(source: &str) -> Result<(bool, Option<String>), Failure> {
-    output::tell_lines(&format!(
-        "By default, the copy of `orders` is called `{source}.orders`, which suits a target that has topics of its own.\n\
-         If the target is a standby for disasters, answer yes, so that clients need no new topic names after a failover.\n\
-         To move clients without restarting them, answer gateway. Topics then keep their offsets too, which needs more permissions."
-    ));
-    let answer = ask_one_of("Keep the topics' names at the target", &["no", "yes", "gateway"])?;
+pub(super) fn is_standby() -> Result<bool, Failure> {
+    output::tell_lines(
+        "A standby has the same topic names and offsets, so that applications can move there in a disaster or a migration.\n\
+         A mirror adds copies to a cluster that has topics of its own, as MirrorMaker 2 does.",
+    );
+    Ok(ask_one_of("What is the copy for", &["standby", "mirror"])? == "standby")
+}
+
+pub(super) fn keeps_names(source: &str) -> Result<bool, Failure> {
+    ask_yes(&format!("Keep the topics' names, instead of calling the copy of orders {source}.orders"))
+}
+
+pub(super) fn gateway() -> Result<String, Failure> {
     let question = "Address at which the gateway listens for clients, as HOST:PORT";
-    let gateway =
-        (answer == "gateway").then(|| ask(question, Some(&Gateway::default().listen), gateway_address));
-    Ok((answer != "no", gateway.transpose()?))
+    ask(question, Some(&Gateway::default().listen), gateway_address)
 }
 
 /// An error says what is expected instead.

@@ -127,7 +127,8 @@ fn the_log_level_changes_for_a_while_and_the_bundle_has_no_secret() {
 #[test]
 fn init_writes_a_file_that_runs() {
     let mut site = Site::new();
-    let answers = format!("\n{}\n\n\ndr\n{}\nn\nnone\norders\ny\n", site.east.address(), site.west.address());
+    let answers =
+        format!("\n\n{}\n\n\ndr\n{}\nn\nnone\norders\n\n", site.east.address(), site.west.address());
     fs::write(site.path("answers"), answers).expect("written");
     let output = site
         .command()
@@ -150,7 +151,9 @@ fn init_writes_a_file_that_runs() {
         &["a has no such topic", "strait check other.toml"],
     );
 
-    site.write_file(&fs::read_to_string(site.path("strait.toml")).expect("the file"));
+    let file = fs::read_to_string(site.path("strait.toml")).expect("the file");
+    assert!(file.contains("standby = true") && file.contains("broker_ids = '1'"), "{file}");
+    site.write_file(&file);
     site.start(&[]);
     site.wait_for_records("orders", 10);
     site.wait_for("status -o csv", "east--dr,running");
