@@ -98,6 +98,8 @@ enum Command {
     Failover(command::flow::failover::Arguments),
     /// Skip records, copy them again, or delete copies of deleted topics.
     Repair(command::flow::repair::Arguments),
+    /// Retire a cluster that clients have left, or replace the standby by a new one.
+    Retire(command::flow::retire::Arguments),
     /// Show, reload, export, import and explain the configuration.
     Config(command::config::Arguments),
     /// Show who changed what.
@@ -136,6 +138,7 @@ fn main() -> ExitCode {
         Command::Flow(arguments) => command::flow::run(arguments),
         Command::Failover(arguments) => command::flow::failover::run(arguments),
         Command::Repair(arguments) => command::flow::repair::run(&arguments),
+        Command::Retire(arguments) => command::flow::retire::run(&arguments),
         Command::Config(arguments) => command::config::run(&arguments),
         Command::Audit(arguments) => command::audit::run(&arguments),
         Command::Tools(tool) => command::tools::run(tool, Arguments::command),

@@ -8,6 +8,8 @@ mod changed;
 pub(super) mod choice;
 // A topic that is changed.
 mod chosen_topic;
+// `strait flow convert`.
+mod convert;
 // What differs between its clusters.
 mod differences;
 // Until a change has taken effect.
@@ -30,6 +32,8 @@ mod readiness;
 mod remote_topics;
 // `strait repair`.
 pub(crate) mod repair;
+// `strait retire`.
+pub(crate) mod retire;
 // The sections of `strait status`.
 pub(super) mod section;
 // `KEY=VALUE`.
@@ -75,6 +79,8 @@ pub(crate) struct Arguments {
 enum Action {
     #[command(flatten)]
     Change(change::Action),
+    /// Make the target of a flow a standby, whose topics have the same names and offsets. The command first shows what that costs.
+    Convert(convert::Arguments),
     /// Wait until a flow has copied all records that are now at the source, and show the progress and the time left.
     Wait(wait::Arguments),
     /// Compare the source and the target of a running flow record by record.
@@ -85,6 +91,7 @@ pub(crate) fn run(Arguments { shared, action }: Arguments) -> Result<(), Failure
     let (daemon, output) = (&shared.daemon, shared.output);
     match action {
         Action::Change(action) => change::run(daemon, output, action),
+        Action::Convert(arguments) => convert::run(daemon, output, &arguments),
         Action::Wait(arguments) => wait::run(daemon, output, &arguments),
         Action::Verify(arguments) => verify::run(daemon, output, &arguments),
     }

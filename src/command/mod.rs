@@ -37,4 +37,5 @@ pub(crate) mod status;
 pub(crate) mod support_bundle;
 pub(crate) mod tools;
 pub(crate) mod topic;
+pub(crate) mod uninstall;
 pub(crate) mod worker;

@@ -34,6 +34,8 @@ pub(crate) enum Tool {
     LogLevel(super::log_level::Arguments),
     /// Collect the state, settings, metrics and log of a running replicator in one file, without secrets.
     SupportBundle(super::support_bundle::Arguments),
+    /// Remove Strait's topics, groups and ACLs from all clusters of a configuration.
+    Uninstall(super::uninstall::Arguments),
     /// Check whether a broker can join an Apache Kafka 4.x cluster.
     Cluster(super::cluster::Arguments),
     /// Back up, verify, show and restore the metadata of an Apache Kafka 4.x cluster.
@@ -62,6 +64,7 @@ pub(crate) fn run(tool: Tool, program: fn() -> Command) -> Result<(), Failure> {
         Tool::Events(arguments) => super::events::run(&arguments),
         Tool::LogLevel(arguments) => super::log_level::run(&arguments),
         Tool::SupportBundle(arguments) => super::support_bundle::run(&arguments),
+        Tool::Uninstall(arguments) => super::uninstall::run(&arguments),
         Tool::Cluster(arguments) => super::cluster::run(&arguments),
         Tool::Metadata(arguments) => super::metadata::run(&arguments),
         Tool::Bench(arguments) => super::bench::run(arguments),

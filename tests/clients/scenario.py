@@ -112,6 +112,8 @@ CHANGING = [
     Call("drain_worker", {}, DRY),
     Call("create_flow", {"source": "east", "target": "north", "topics": ["orders"], "shards": 1}),
     Call("change_flow", {"rpo_target_ms": 5000}, names=NORTH),
+    Call("convert_flow", query=DRY, names=NORTH),
+    Call("retire_cluster", query=DRY, names={"alias": "north"}),
     Call("delete_flow", names=NORTH),
     Call("limit_flow", {"rate_limit_bytes": 1_000_000}),
     Call("limit_topic", {"rate_limit_bytes": 1_000_000}),

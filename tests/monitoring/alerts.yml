@@ -55,6 +55,10 @@ tests:
         values: 1x7 stale
       - series: 'strait_flow_state{instance="a:8080", job="strait", flow="paused-then-deleted", state="paused"}'
         values: _x8 1 1 stale
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="retired", state="running"}'
+        values: 1x7 stale
+      - series: 'strait_flow_retired{instance="a:8080", job="strait", flow="retired"}'
+        values: _x8 1 1 stale
       - series: 'strait_flow_state{instance="a:8080", job="strait", flow="resumed-then-vanished", state="paused"}'
         values: 1x7 stale
       - series: 'strait_flow_state{instance="a:8080", job="strait", flow="resumed-then-vanished", state="running"}'

@@ -25,9 +25,9 @@ groups:
           and on (instance) strait_cluster_up == 0
           and on (flow) strait_flow_state{state=~"running|throttled"}
           unless on (instance) strait_worker_shares > 0
-      # These two let StraitFlowMissing tell whether a flow was paused when it was last seen.
+      # These two let StraitFlowMissing tell whether a flow was paused or retired when it was last seen.
       - record: flow:strait_flow_seen_timestamp_seconds:max
-        expr: max by (flow) (timestamp(strait_flow_state))
+        expr: max by (flow) (timestamp(strait_flow_state) or timestamp(strait_flow_retired))
       - record: flow:strait_flow_seen_unpaused_timestamp_seconds:max
         expr: max by (flow) (timestamp(strait_flow_state{state!="paused"}))
   - name: strait-alerts

@@ -9,6 +9,8 @@ mod daemon;
 mod blocking;
 // The facts from which the model of health is computed.
 mod health;
+// The history of a period, for an auditor.
+mod export;
 // The log of the process, as far as REST controls it.
 mod log;
 // Resumes flows whose pauses have ended.
@@ -52,6 +54,11 @@ pub mod config {
 /// The status of the daemon and its flows, as REST serves it.
 pub mod status {
     pub use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
+}
+
+/// Removing Strait from its clusters.
+pub mod uninstall {
+    pub use strait_replicator_operations::traces::Uninstallation;
 }
 
 /// Resuming where MirrorMaker 2 stopped.

@@ -82,6 +82,10 @@ fn collect_changes(control: &Control, families: &mut Families) {
             at,
         );
     }
+    for flow in control.retired_flows() {
+        let help = "The flow has ended, because one of its clusters was retired.";
+        families.add("strait_flow_retired", help, Kind::Gauge, &[("flow", flow.as_str())], 1.0);
+    }
     let hidden = control.drift().overrides.iter().filter(|one| one.hides_file()).count();
     let help = "Values and flows of the configuration file that changes by REST override.";
     families.add("strait_config_overrides", help, Kind::Gauge, &[], hidden as f64);

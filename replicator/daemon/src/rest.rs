@@ -30,6 +30,8 @@ mod gateway;
 mod groups;
 // Whether the topics are protected.
 mod health;
+// Converting flows and retiring clusters.
+mod life_cycle;
 // The log and its filter.
 mod log;
 // Offsets of one side as offsets of the other.
@@ -189,6 +191,7 @@ fn resources() -> Vec<OpenApiRouter<Sources>> {
         flow_changes::routes(),
         topic_changes::routes(),
         remote_topics::routes(),
+        life_cycle::routes(),
         configuration::routes(),
         drift::routes(),
         audit::routes(),

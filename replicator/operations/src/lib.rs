@@ -15,6 +15,8 @@ mod periodic;
 mod permissions;
 // The threads on which flows run.
 mod running_shards;
+// What Strait keeps at a cluster for itself.
+pub mod traces;
 // Waits for a condition within a step.
 mod wait;
 // Divides flows among several daemons.

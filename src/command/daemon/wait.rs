@@ -25,6 +25,11 @@ pub(in crate::command) struct WaitArguments {
 }
 
 impl WaitArguments {
+    /// For a command that always waits.
+    pub(in crate::command) fn at_most(timeout: Duration) -> Self {
+        Self { wait: true, timeout }
+    }
+
     /// Waits with `--wait` until nothing is `missing`, which says what it is. A replicator that does not answer for a
     /// while is asked again.
     pub(in crate::command) fn until_done(

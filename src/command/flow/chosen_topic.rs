@@ -1,19 +1,23 @@
 //! A topic that a command changes.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value, json};
+use strait_replicator::config::TopicPatterns;
 
 use super::choice::FlowChoice;
 use super::effect::wait_topic;
-use crate::Failure;
+use crate::command::daemon::answers::flows::TopicList;
 use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, show_change};
 use crate::command::kafka::Output;
+use crate::{Cause, Failure};
 
 #[derive(clap::Args)]
 pub(super) struct Topic {
     #[command(flatten)]
     flow: FlowChoice,
-    /// Name of the topic at the source. It is required.
+    /// Name of the topic at the source, or a regular expression such as 'orders.*'. It is required.
     topic: Option<String>,
     #[command(flatten)]
     change: ChangeArguments,
@@ -51,7 +55,48 @@ pub(super) struct ChosenTopic<'a> {
     pub(super) change: &'a ChangeArguments,
 }
 
+/// The topics that a word stands for. One with a character that no topic's name has is a regular expression, which has to match some of
+/// the `known` ones as a whole.
+pub(super) fn matching(
+    word: &str,
+    known: impl FnOnce() -> Result<Vec<String>, Failure>,
+) -> Result<Vec<String>, Failure> {
+    if word.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)) {
+        return Ok(vec![word.to_owned()]);
+    }
+    let pattern = TopicPatterns::try_from(vec![word.to_owned()])
+        .map_err(|error| Failure::WrongInput(format!("error: {error}")))?;
+    let found =
+        Vec::from_iter(BTreeSet::from_iter(known()?).into_iter().filter(|topic| pattern.includes(topic)));
+    match found.is_empty() {
+        true => Err(Failure::known(
+            Cause::NotFound,
+            format!("the pattern `{word}` matches no topic to which this command applies"),
+        )),
+        false => Ok(found),
+    }
+}
+
 impl ChosenTopic<'_> {
+    /// The topic itself, or those that match it among the copied ones and those in a further state.
+    pub(super) fn names(
+        &self,
+        daemon: &DaemonArguments,
+        state: Option<&str>,
+    ) -> Result<Vec<String>, Failure> {
+        matching(&self.topic, || {
+            let TopicList { topics, not_copied } = daemon.read_as(&["v1", "flows", &self.flow, "topics"])?;
+            let others =
+                not_copied.into_iter().filter(|one| Some(one.state.as_str()) == state).map(|one| one.topic);
+            Ok(topics.into_iter().map(|one| one.topic).chain(others).collect())
+        })
+    }
+
+    /// The same command for one of those.
+    pub(super) fn with_name(&self, topic: String) -> Self {
+        Self { flow: self.flow.clone(), topic, change: self.change }
+    }
+
     pub(super) fn call(
         &self,
         daemon: &DaemonArguments,

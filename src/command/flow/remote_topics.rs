@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::chosen_topic::matching;
 use crate::command::daemon::answers::flows::TopicList;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, rows_of, show};
 use crate::command::kafka::{Columns, Output};
@@ -33,13 +34,13 @@ pub(super) struct Deletion<'a> {
 }
 
 impl Deletion<'_> {
-    pub(super) fn restore(&self, output: Output, topic: &str) -> Result<(), Failure> {
+    pub(super) fn restore(&self, output: Output, topics: &[String]) -> Result<(), Failure> {
         let question =
             "produce these records at the source, and then delete the remote topic and copy it again";
-        self.replace(output, ("restore", &[]), topic, question, &RESTORED)
+        self.replace(output, ("restore", &[]), topics, question, &RESTORED)
     }
 
-    pub(super) fn recopy(&self, output: Output, topic: &str, discards: bool) -> Result<(), Failure> {
+    pub(super) fn recopy(&self, output: Output, topics: &[String], discards: bool) -> Result<(), Failure> {
         let (query, question) = match discards {
             true => (
                 &[("discard", "true")][..],
@@ -50,37 +51,50 @@ impl Deletion<'_> {
                 "save what only this remote topic has, delete it, and copy the source's topic again",
             ),
         };
-        self.replace(output, ("recopy", query), topic, question, &RECOPIED)
+        self.replace(output, ("recopy", query), topics, question, &RECOPIED)
     }
 
     fn replace(
         &self,
         output: Output,
         request: (&str, &[(&str, &str)]),
-        topic: &str,
+        topics: &[String],
         question: &str,
         columns: &'static Columns,
     ) -> Result<(), Failure> {
-        let answer = self.run(output, request, &[topic.to_owned()], question, columns)?;
-        if !self.change.is_dry() {
-            if let Some(saved) = answer["topics"][0]["saved_topic"].as_str() {
+        let (answer, flow) = (self.run(output, request, topics, question, columns)?, self.flow);
+        if self.change.is_dry() {
+            return Ok(());
+        }
+        let answers = answer["topics"].as_array().map_or(&[][..], Vec::as_slice);
+        for (topic, answer) in topics.iter().zip(answers) {
+            Self::tell_saved(answer);
+            if answer["stays_paused"] == true {
                 output::tell(&format!(
-                    "the saved records are in {saved} at the target; delete that topic when you are done"
+                    "the topic has no copy while it is paused; run `strait flow resume {flow} --topic {topic}`"
                 ));
             }
-            let flow = self.flow;
-            output::tell(&match answer["topics"][0]["stays_paused"] == true {
-                true => format!(
-                    "the topic has no copy while it is paused; run `strait flow resume {flow} --topic {topic}`"
-                ),
-                false => format!("the new copy has begun; `strait flow wait {flow}` shows its progress"),
-            });
+        }
+        if answers.iter().any(|answer| answer["stays_paused"] != true) {
+            output::tell(&format!("the new copy has begun; `strait flow wait {flow}` shows its progress"));
         }
         Ok(())
     }
 
+    pub(super) fn tell_saved(answer: &Value) {
+        if let Some(saved) = answer["saved_topic"].as_str() {
+            output::tell(&format!(
+                "the saved records are in {saved} at the target; delete that topic when you are done"
+            ));
+        }
+    }
+
     pub(super) fn prune(&self, output: Output, topics: &[String]) -> Result<(), Failure> {
-        let topics = if topics.is_empty() { self.orphans()? } else { topics.to_vec() };
+        let unused = || Ok([self.unused("orphaned")?, self.unused("renamed")?].concat());
+        let topics = match topics {
+            [] => unused()?,
+            _ => topics.iter().map(|one| matching(one, unused)).collect::<Result<Vec<_>, _>>()?.concat(),
+        };
         if topics.is_empty() {
             output::tell("no orphaned topics");
             return Ok(());
@@ -89,17 +103,40 @@ impl Deletion<'_> {
             output,
             ("prune", &[]),
             &topics,
-            "delete these remote topics, whose records exist nowhere else",
+            "delete these remote topics, whose records may exist nowhere else",
             &PRUNED,
         )
-        .map(drop)
+        .map(|answer| {
+            answer["topics"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|_| !self.change.is_dry())
+                .for_each(Self::tell_saved)
+        })
     }
 
-    fn orphans(&self) -> Result<Vec<String>, Failure> {
+    /// The topics in a state, each of which has a remote topic that gets no more records.
+    pub(super) fn unused(&self, state: &str) -> Result<Vec<String>, Failure> {
         let path = ["v1", "flows", self.flow, "topics"];
         let list: TopicList =
-            self.daemon.call_as(&Request { query: vec![("state", "orphaned")], ..Request::get(&path) })?;
+            self.daemon.call_as(&Request { query: vec![("state", state)], ..Request::get(&path) })?;
         Ok(list.not_copied.into_iter().map(|orphan| orphan.topic).collect())
+    }
+
+    pub(super) fn call(
+        &self,
+        verb: &str,
+        query: &[(&str, &str)],
+        topic: &str,
+        is_dry: bool,
+    ) -> Result<Value, Failure> {
+        let path = ["v1", "flows", self.flow, "topics", topic, verb];
+        self.change.finish(
+            self.daemon,
+            Request { method: "POST", query: query.to_vec(), ..Request::get(&path) },
+            is_dry,
+        )
     }
 
     /// Plans for all topics first, so that a misspelled name stops the command before it deletes anything.
@@ -112,14 +149,7 @@ impl Deletion<'_> {
         columns: &'static Columns,
     ) -> Result<Value, Failure> {
         let call = |is_dry: bool| -> Result<Value, Failure> {
-            let call = |topic: &String| {
-                let path = ["v1", "flows", self.flow, "topics", topic, verb];
-                self.change.finish(
-                    self.daemon,
-                    Request { method: "POST", query: query.to_vec(), ..Request::get(&path) },
-                    is_dry,
-                )
-            };
+            let call = |topic: &String| self.call(verb, query, topic, is_dry);
             Ok(json!({ "topics": topics.iter().map(call).collect::<Result<Vec<_>, _>>()? }))
         };
         let answer = if self.change.is_dry() {

@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 
 use super::Shared;
 use super::choice::FlowChoice;
-use super::chosen_topic::{ChosenTopic, Partitions, Topic};
+use super::chosen_topic::{ChosenTopic, Partitions, Topic, matching};
 use super::differences;
 use super::effect::{missing_partition, read_partitions, wait_topic};
 use super::filter::STOPPED_AT_LOSS;
 use super::remote_topics::Deletion;
 use crate::command::daemon::answers::configuration::{AcceptedLosses, ChangedPartitions};
+use crate::command::daemon::answers::flows::{Losses, PartitionList};
 use crate::command::daemon::answers::parse;
 use crate::command::daemon::{ChangeArguments, DaemonArguments, WaitArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, time_text};
@@ -28,7 +29,7 @@ pub(crate) struct Arguments {
 enum Action {
     /// Accept the losses and differences that are open in a topic, so that they no longer count as problems. Partitions that have stopped
     /// at a loss continue. Instead of a topic, you can name one difference that `strait status differences` lists.
-    #[command(mut_arg("topic", |topic| topic.help("Name of the topic at the source, or of a difference. It is required")))]
+    #[command(mut_arg("topic", |topic| topic.help("Name of the topic at the source, a regular expression, or the name of a difference. It is required")))]
     Accept {
         #[command(flatten)]
         of: Topic,
@@ -42,6 +43,7 @@ enum Action {
     },
     /// Skip records, so that they are never copied. By default, skip the one record that blocks the partition.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
+    #[command(mut_arg("topic", |topic| topic.help("Name of the topic at the source. It is required")))]
     Skip {
         #[command(flatten)]
         of: Topic,
@@ -94,12 +96,12 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Delete the target's copies of topics that no longer exist on the source.
+    /// Delete the target's copies of topics that no longer exist on the source, and those that topics had under an earlier name.
     Prune {
         #[command(flatten)]
         flow: FlowChoice,
-        /// Source names of the topics whose copies to delete. Default: every copy whose source topic no longer exists (state
-        /// `orphaned`).
+        /// Source names of the topics whose copies to delete, or regular expressions. Default: all in the states `orphaned` and
+        /// `renamed`.
         topics: Vec<String>,
         #[command(flatten)]
         change: ChangeArguments,
@@ -151,20 +153,29 @@ impl Action {
                     }
                     return differences::accept(daemon, output, (&of.flow, &of.topic), (of.change, *yes));
                 }
-                let resumed = of.accept(daemon, output, &Value::Object(only.body()), *yes)?;
-                if resumed.is_empty() {
-                    return Ok(());
-                }
-                wait_topic(daemon, wait, of.partitions(&resumed), |state| !STOPPED_AT_LOSS.contains(&state))
+                let names = matching(&of.topic, || of.topics_with_losses(daemon))?;
+                names.into_iter().map(|name| of.with_name(name)).try_for_each(|of| {
+                    let resumed = of.accept(daemon, output, &Value::Object(only.body()), *yes)?;
+                    if resumed.is_empty() {
+                        return Ok(());
+                    }
+                    wait_topic(daemon, wait, of.partitions(&resumed), |state| {
+                        !STOPPED_AT_LOSS.contains(&state)
+                    })
+                })
             }
             Self::Restore { of, yes } => {
                 let of = of.choose(daemon)?;
-                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.restore(output, &of.topic)
+                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }
+                    .restore(output, &of.names(daemon, Some("orphaned"))?)
             }
             Self::Recopy { of, discard, yes } => {
                 let of = of.choose(daemon)?;
-                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }
-                    .recopy(output, &of.topic, *discard)
+                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.recopy(
+                    output,
+                    &of.names(daemon, None)?,
+                    *discard,
+                )
             }
             Self::Prune { flow, topics, change, yes } => {
                 let mut flow = flow.clone();
@@ -175,9 +186,12 @@ impl Action {
                 let of = of.choose(daemon)?;
                 let mut body = only.body();
                 body.insert("to".to_owned(), to.value());
-                let question =
-                    format!("reset the replication of {} in {} to these offsets", of.topic, of.flow);
-                of.shift(daemon, output, ("reset", &Value::Object(body)), (*yes, &question))
+                let body = Value::Object(body);
+                of.names(daemon, None)?.into_iter().map(|name| of.with_name(name)).try_for_each(|of| {
+                    let question =
+                        format!("reset the replication of {} in {} to these offsets", of.topic, of.flow);
+                    of.shift(daemon, output, ("reset", &body), (*yes, &question))
+                })
             }
             Self::Skip { of, partition, first_offset, last_offset, yes, wait } => {
                 let of = of.choose(daemon)?;
@@ -202,6 +216,23 @@ impl Action {
 }
 
 impl ChosenTopic<'_> {
+    /// Those of the flow with an open loss, or with a partition that has stopped at one.
+    fn topics_with_losses(&self, daemon: &DaemonArguments) -> Result<Vec<String>, Failure> {
+        let Losses { ledger, differences } = daemon.read_as(&["v1", "flows", &self.flow, "ledger"])?;
+        let PartitionList { partitions, .. } = daemon.read_as(&["v1", "flows", &self.flow, "partitions"])?;
+        let stopped = partitions
+            .into_iter()
+            .filter(|one| STOPPED_AT_LOSS.contains(&one.state.as_str()))
+            .map(|one| one.topic);
+        Ok(ledger
+            .into_iter()
+            .chain(differences)
+            .filter(|one| one.is_open)
+            .map(|one| one.topic)
+            .chain(stopped)
+            .collect())
+    }
+
     /// Returns the partitions that resume.
     fn accept(
         &self,

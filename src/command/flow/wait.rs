@@ -138,7 +138,15 @@ impl Goals {
 }
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
-    let (flow, timeout) = (arguments.flow.copying(daemon)?, arguments.timeout);
+    until_caught_up(daemon, output, arguments.flow.copying(daemon)?, arguments.timeout)
+}
+
+pub(super) fn until_caught_up(
+    daemon: &DaemonArguments,
+    output: Output,
+    flow: &str,
+    timeout: Option<Duration>,
+) -> Result<(), Failure> {
     let path = ["v1", "flows", flow, "partitions"];
     let read = || daemon.call_as::<PartitionList>(&Request::get(&path));
     // This fails at once if there is no such flow, or no daemon.

@@ -57,6 +57,12 @@ pub(super) async fn edit(
     control.edit(flow, edit, &how).await.map(Json).map_err(|error| unchanged(&error))
 }
 
+/// The answer to a change that has run to its end, unless the daemon is stopping.
+pub(super) fn finished<T>(result: Option<Result<T, ControlError>>) -> Result<Json<T>, Problem> {
+    let result = result.unwrap_or_else(|| Err(ControlError::Unfinished("the daemon is stopping".to_owned())));
+    result.map(Json).map_err(|error| unchanged(&error))
+}
+
 pub(super) fn not_allowed(key: &str, allowed: &str) -> Problem {
     let detail = format!("{key}: expected {allowed}");
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "setting-not-allowed", "A value is not allowed", detail)

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::Deserialize;
 use strait_http::Problem;
-use strait_replicator_operations::control::{Control, ControlError, DeletedTopic, How, Rescue};
+use strait_replicator_operations::control::{How, Rescue};
 use strait_replicator_operations::failover::Failover;
 use strait_replicator_operations::failover::operations::Recopied;
 use utoipa::IntoParams;
@@ -12,7 +12,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
-use super::changes::{Asked, ChangeQuery, unchanged};
+use super::changes::{Asked, ChangeQuery, finished};
 use crate::blocking::to_its_end;
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
@@ -78,30 +78,26 @@ async fn recopy(
     rescue: Rescue,
     how: How,
 ) -> Result<Json<Recopied>, Problem> {
-    let recopied =
-        to_its_end(async move || failover.operations.recopy(&flow, &topic, rescue, &how).await).await;
-    let recopied =
-        recopied.unwrap_or_else(|| Err(ControlError::Unfinished("the daemon is stopping".to_owned())));
-    recopied.map(Json).map_err(|error| unchanged(&error))
+    finished(to_its_end(async move || failover.operations.recopy(&flow, &topic, rescue, &how).await).await)
 }
 
 /// Deletes the remote topic of a topic that the source no longer has
+///
+/// If the topic is copied under another name now, this deletes its earlier copy with the ACLs that Strait has created for that copy. The records
+/// that only this copy has are saved first.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/topics/{topic}/prune", tag = "topics", params(ChangeQuery),
     security(("token" = ["admin"])),
     responses(
-        (status = 200, description = "The remote topic that was deleted.", body = DeletedTopic),
-        (status = 409, description = "The source may still have the topic, or the remote topic may hold other records."),
+        (status = 200, description = "The remote topic that was deleted.", body = Recopied),
+        (status = 409, description = "The source may still have the topic, the new copy is incomplete, or the remote topic is in use."),
         (status = 502, description = "A cluster refused or did not answer."),
     )
 )]
 async fn prune_topic(
-    State(control): State<Control>,
     State(failover): State<Failover>,
     Path((flow, topic)): Path<(String, String)>,
     Asked(how): Asked,
-) -> Result<Json<DeletedTopic>, Problem> {
-    let found = control.flow(&flow).ok_or_else(|| Problem::not_found("flow", &flow))?.flow;
-    failover.operations.check_deletable(&found, None).await.map_err(|error| unchanged(&error))?;
-    control.prune(&flow, &topic, &how).await.map(Json).map_err(|error| unchanged(&error))
+) -> Result<Json<Recopied>, Problem> {
+    finished(to_its_end(async move || failover.operations.prune(&flow, &topic, &how).await).await)
 }

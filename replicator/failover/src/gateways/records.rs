@@ -186,10 +186,22 @@ impl Board {
 
     /// The records that the cluster at `side` needs for a directive and does not have, in the order in which to write them.
     pub fn lacking(&self, side: usize, directive: &Directive) -> Vec<(String, String)> {
+        let has = |name: &String| self.0.get(side).is_some_and(|records| records.0.contains_key(name));
+        self.records_of(directive).filter(|(name, _)| !has(name)).collect()
+    }
+
+    /// A directive behind its arrival.
+    fn records_of(&self, directive: &Directive) -> impl Iterator<Item = (String, String)> {
         let names = directive.arrival.iter().flat_map(StoredArrival::names);
         let parts = names.filter_map(|name| self.text(&name).map(|text| (name, text.to_owned())));
-        let has = |name: &String| self.0.get(side).is_some_and(|records| records.0.contains_key(name));
-        parts.chain([directive.record()]).filter(|(name, _)| !has(name)).collect()
+        parts.chain([directive.record()])
+    }
+
+    /// The records with which the gateway of another pair keeps the term and the ids that these clients have seen.
+    pub fn legacy(&self, directive: &Directive) -> Vec<(String, String)> {
+        let usage = self.0.iter().flat_map(|records| records.below(USAGE));
+        let usage = usage.map(|(instance, text)| (format!("{USAGE}{instance}"), text.to_owned()));
+        BTreeMap::from_iter(usage).into_iter().chain(self.records_of(directive)).collect()
     }
 
     /// The newest presence of each instance.

@@ -22,10 +22,12 @@ pub enum TopicState {
     Waiting,
     /// The source no longer has it, and its remote topic remains.
     Orphaned,
+    /// It is copied under another name now, and the remote topic of its earlier name remains.
+    Renamed,
 }
 
 impl TopicState {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Copied,
         Self::Excluded,
         Self::Internal,
@@ -34,6 +36,7 @@ impl TopicState {
         Self::Refused,
         Self::Waiting,
         Self::Orphaned,
+        Self::Renamed,
     ];
 
     /// Its name in REST, CLI and metrics.
@@ -47,6 +50,7 @@ impl TopicState {
             Self::Refused => "refused",
             Self::Waiting => "waiting",
             Self::Orphaned => "orphaned",
+            Self::Renamed => "renamed",
         }
     }
 

@@ -41,6 +41,8 @@ mod reload;
 mod remote_topics;
 // Where the clients of each pair work.
 mod placements;
+// Pairs that have lost a cluster for good.
+mod retired;
 // Running all shards of a target.
 mod run_all;
 // The copy of a flow's changes that its source keeps.
@@ -81,7 +83,9 @@ pub(crate) use placements::{OPERATION, SWITCH_POINT, WAITING};
 pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::{DeletedTopic, Rescue};
-pub(crate) use remote_topics::{PlannedRecopy, Sides, advice_if_move_is_stuck};
+pub(crate) use remote_topics::{
+    PlannedRecopy, Sides, advice_if_move_is_stuck, delete as delete_remote_topic,
+};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 use strait_failover::operation::Operation;

@@ -1,4 +1,4 @@
-//! Deletes remote topics: to copy a topic again from its beginning, or because the source no longer has it.
+//! Deletes remote topics: to copy a topic again from its beginning, or because nobody needs them any more.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,7 +13,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_core::topic_plan::{ConfigOrigin, is_of_one_cluster};
 use strait_replicator_flow::configuration::{Flow, OnLoss, Start};
 use strait_replicator_flow::flow::config_entry;
-use strait_replicator_flow::status::{FlowStatus, TopicState};
+use strait_replicator_flow::status::{FlowStatus, TopicNotCopied, TopicState};
 use tokio::time::sleep;
 use tracing::warn;
 use utoipa::ToSchema;
@@ -67,23 +67,26 @@ pub(crate) struct Sides {
 }
 
 impl Control {
-    /// Deletes the remote topic of a topic that the source no longer has.
-    pub async fn prune(&self, id: &str, topic: &str, how: &How) -> Result<DeletedTopic, ControlError> {
+    /// What a prune would delete: the copy of a topic that the source no longer has, or the one that it had under an earlier name.
+    pub(crate) async fn plan_prune(
+        &self,
+        (id, topic): (&str, &str),
+        how: &How,
+    ) -> Result<(Sides, DeletedTopic, TopicState), ControlError> {
         let sides = self.sides(id).await?;
-        let orphan = sides
-            .status
-            .not_copied
-            .iter()
-            .find(|one| one.topic == topic && one.state == TopicState::Orphaned);
-        let missing = || {
+        let states = [TopicState::Orphaned, TopicState::Renamed];
+        let unused =
+            sides.status.not_copied.iter().find(|one| one.topic == topic && states.contains(&one.state));
+        let TopicNotCopied { remote_topic: remote, state, .. } = unused.cloned().ok_or_else(|| {
             ControlError::NoTopic(format!(
-                "flow {id} has no orphaned topic `{topic}`; `strait status {id} topics --state orphaned` lists them"
+                "flow {id} has no orphaned topic `{topic}`, and no earlier copy of it; `strait status {id} topics` lists them as \
+                 `orphaned` and `renamed`"
             ))
-        };
-        let remote = &orphan.ok_or_else(missing)?.remote_topic;
+        })?;
         // A topic that Strait may not describe is missing from the source's list too, but it has an error when asked for by name.
-        if let Some(found) =
-            describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?
+        if state == TopicState::Orphaned
+            && let Some(found) =
+                describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?
         {
             let reason = if found.error.is_ok() {
                 "it exists again".to_owned()
@@ -94,11 +97,8 @@ impl Control {
                 "failed to confirm that the source has deleted {topic}: {reason}"
             )));
         }
-        let planned = self.plan_deletion(&sides, (topic, remote), how).await?;
-        if !how.dry_run {
-            delete(&sides, &planned, how).await?;
-        }
-        Ok(planned)
+        let planned = self.plan_deletion(&sides, (topic, &remote), how).await?;
+        Ok((sides, planned, state))
     }
 
     /// What a recopy would delete. For a restore, the source need not have the topic yet.
@@ -196,7 +196,7 @@ impl Control {
         Ok(rescued)
     }
 
-    async fn sides(&self, id: &str) -> Result<Sides, ControlError> {
+    pub(crate) async fn sides(&self, id: &str) -> Result<Sides, ControlError> {
         let no_flow = || ControlError::NoFlow(id.to_owned());
         let (flow, status) =
             (self.flow(id).ok_or_else(no_flow)?.flow, self.status().flow(id).ok_or_else(no_flow)?);
@@ -467,7 +467,7 @@ impl Sides {
         ControlError::Source { alias: self.flow.source.clone(), reason }
     }
 
-    fn target_failed(&self, reason: &str) -> ControlError {
+    pub(crate) fn target_failed(&self, reason: &str) -> ControlError {
         ControlError::Unfinished(format!("target {}: {reason}", self.flow.target))
     }
 }
@@ -493,7 +493,7 @@ fn in_time(is_in_time: bool, failure: &str) -> Result<(), ControlError> {
         .ok_or_else(|| ControlError::Unfinished(format!("{failure} within {STEP_LIMIT:?}")))
 }
 
-async fn delete(sides: &Sides, planned: &DeletedTopic, how: &How) -> Result<(), ControlError> {
+pub(crate) async fn delete(sides: &Sides, planned: &DeletedTopic, how: &How) -> Result<(), ControlError> {
     let (id, remote) = (sides.flow.id(), &planned.remote_topic);
     let failed = |error: String| sides.target_failed(&format!("failed to delete {remote}: {error}"));
     let results = sides

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::FailoverContext;
 
 /// The topic and the group of canaries that stay on their side.
-const LOCAL: &str = "__strait_drill";
+pub(crate) const LOCAL: &str = "__strait_drill";
 /// Limited by size: retention by time could take a record from a flow that is paused.
 const SMALL: Wishes<'_> =
     &[("retention.ms", "-1"), ("retention.bytes", "4194304"), ("segment.bytes", "4194304")];

@@ -1,14 +1,18 @@
 //! Failover with I/O: what the rules of `strait-failover` need to know is asked of both clusters, and what they decide is done. All of
 //! it runs on one thread beside the flows.
 
+// What is kept for an audit.
+mod archive;
 // Records that drills write.
-mod canary;
+pub(crate) mod canary;
 // The ACLs of a cluster.
 mod cluster_acls;
 // What all of it has in common.
 mod context;
 // Drills.
 pub mod drills;
+// The past of flows.
+pub mod history;
 // Programs of the user that move clients.
 mod hooks;
 // Moves, and the reconciler that carries them out.
@@ -39,6 +43,7 @@ use tokio::sync::watch;
 pub use context::FailoverContext;
 use drills::Drills;
 pub use gateway::{GatewayInstance, GatewayStatus};
+use history::Histories;
 pub use hooks::{Hook, HookEvent};
 use operations::FailoverOperations;
 use readiness::Evaluations;
@@ -51,6 +56,7 @@ pub struct Failover {
     pub operations: FailoverOperations,
     pub verifications: Verifications,
     pub drills: Drills,
+    pub histories: Histories,
 }
 
 impl Failover {
@@ -60,7 +66,8 @@ impl Failover {
         let operations = FailoverOperations::new(context.clone(), readiness.clone(), verifications.clone());
         let drills =
             Drills::new(context.clone(), readiness.clone(), verifications.clone(), operations.clone());
-        Self { readiness, operations, verifications, drills }
+        let histories = Histories::new(context.clone(), verifications.clone());
+        Self { readiness, operations, verifications, drills, histories }
     }
 
     /// Runs until `shutdown` says true.

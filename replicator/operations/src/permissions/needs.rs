@@ -80,6 +80,11 @@ impl Need {
         }
     }
 
+    /// For a topic or group that Strait no longer needs.
+    pub(crate) fn to_delete(cluster: &str, resource_type: ResourceType, name: &str) -> Self {
+        Self { resource_type, purpose: "removing it", ..Self::to_repair(cluster, name, Operation::Delete) }
+    }
+
     /// A failover creates ACLs on both clusters to stop producers.
     pub(crate) fn to_change_acls(cluster: &str) -> Self {
         Self {

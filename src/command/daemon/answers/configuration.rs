@@ -114,3 +114,21 @@ pub(crate) struct AcceptedLoss {
     pub(crate) partition: Option<i32>,
     pub(crate) resumes: bool,
 }
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Conversion {
+    pub(crate) topics: Vec<ConvertedTopic>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ConvertedTopic {
+    pub(crate) topic: String,
+    pub(crate) action: String,
+    pub(crate) earlier_copy: Option<String>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Retirement {
+    pub(crate) created: Vec<Change>,
+    pub(crate) notes: Vec<String>,
+}

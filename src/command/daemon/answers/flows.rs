@@ -56,6 +56,8 @@ pub(crate) struct PartitionList {
 pub(crate) struct Partition {
     pub(crate) topic: String,
     pub(crate) partition: i32,
+    #[serde(default)]
+    pub(crate) remote_topic: String,
     pub(crate) state: String,
     pub(crate) detail: String,
     pub(crate) position: Option<i64>,
@@ -147,4 +149,16 @@ pub(crate) struct Version {
 #[derive(Debug, Deserialize)]
 pub(crate) struct HealthTime {
     pub(crate) evaluated_at_ms: i64,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Losses {
+    pub(crate) ledger: Vec<Loss>,
+    pub(crate) differences: Vec<Loss>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Loss {
+    pub(crate) topic: String,
+    pub(crate) is_open: bool,
 }

@@ -46,6 +46,9 @@ fn the_types_match_the_openapi_document() {
     let document = &serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
     reads::<configuration::Settings>(document, "Settings");
     reads::<configuration::AcceptedLosses>(document, "AcceptedLosses");
+    reads::<configuration::Conversion>(document, "Conversion");
+    reads::<configuration::Retirement>(document, "Retirement");
+    reads::<flows::Losses>(document, "Ledger");
     reads::<configuration::Reloaded>(document, "Reloaded");
     reads::<configuration::DriftRemoved>(document, "DriftRemoved");
     reads::<configuration::Overrides>(document, "Drift");

@@ -11,7 +11,7 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         Some(Ok(gateway)) => gateway,
         Some(Err(reason)) => {
             findings
-                .failure(reason.clone(), "run the same version of Strait for the gateway and the daemons");
+                .failure(reason.clone(), "restart the gateway's instances with the same version of Strait and the same flows as the daemons");
             return String::new();
         }
         None => return String::new(),

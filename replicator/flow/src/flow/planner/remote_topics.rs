@@ -6,7 +6,7 @@ use strait_replicator_core::state_record::{Key, RemoteTopic, Value};
 use strait_replicator_core::topic_plan::{ConfigOrigin, SourceTopic};
 
 use super::listing::Listing;
-use super::{PlanError, Planner};
+use super::{PlanError, Planner, PlannerContext};
 use crate::status::{TopicNotCopied, TopicState};
 
 impl Planner {
@@ -82,21 +82,26 @@ impl Planner {
         })
     }
 
-    /// Remote topics of this flow whose topics the source no longer lists. The status replaces those that are only hidden.
+    /// Remote topics of this flow that get no more records, because the source no longer lists their topics, or these have other remote
+    /// names now. The status replaces those that are only hidden.
     pub(super) fn orphans(&self, listing: &Listing) -> Vec<TopicNotCopied> {
-        let orphan = |(topic, remote): (&String, &String)| {
-            let is_orphan =
-                listing.target.topics.contains_key(remote) && !listing.source.topics.contains_key(topic);
-            is_orphan.then(|| TopicNotCopied {
-                topic: topic.clone(),
-                remote_topic: remote.clone(),
-                state: TopicState::Orphaned,
-                reason: format!(
-                    "the source no longer lists this topic; its copy {remote} remains at the target"
-                ),
-            })
-        };
-        self.recorded_topics().filter_map(orphan).collect()
+        let PlannerContext { selection, flow, .. } = &self.context;
+        let remaining =
+            self.recorded_topics().filter(|(_, remote)| listing.target.topics.contains_key(*remote));
+        let orphans = remaining.filter_map(|(topic, remote)| {
+            let (state, cause) = match selection.policy.remote_topic(flow.name_of_source(), topic) {
+                _ if !listing.source.topics.contains_key(topic) => {
+                    (TopicState::Orphaned, "the source no longer lists this topic".to_owned())
+                }
+                name if name != *remote && selection.moves(topic) => {
+                    (TopicState::Renamed, format!("this topic is copied to {name} now"))
+                }
+                _ => return None,
+            };
+            let reason = format!("{cause}; its copy {remote} remains at the target");
+            Some(TopicNotCopied { topic: topic.clone(), remote_topic: remote.clone(), state, reason })
+        });
+        orphans.collect()
     }
 
     /// Names of settings that the flow set at a remote topic.

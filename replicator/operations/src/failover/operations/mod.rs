@@ -9,8 +9,14 @@ mod acl_changes;
 mod active;
 // What the status of a flow says about that.
 mod inactive;
-// Limits that would refuse old records.
-mod age_limits;
+// A flow that becomes a standby.
+mod conversion;
+// Configs that would refuse or change the copies.
+mod producer_configs;
+// Copies that nobody needs any more.
+mod prune;
+// A cluster that leaves for good.
+mod retirement;
 // The ACLs that operations have created at a cluster.
 mod created_acls;
 // Sending clients away from `strait broker`.
@@ -169,11 +175,13 @@ use super::verification::Verifications;
 use super::{FailoverContext, GatewayStatus};
 use crate::control::{ControlError, WAITING};
 pub use active::ActiveSide;
+pub use conversion::Conversion;
 pub use moves::AskedMove;
 pub use plan::Plan;
 pub(super) use progress::Leg;
 pub use recopy::Recopied;
 pub use request::{Asked, OperationError};
+pub use retirement::Retirement;
 use source_growth::SourceGrowth;
 
 /// Between looks at the operations of other daemons.

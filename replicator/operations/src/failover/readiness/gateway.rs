@@ -17,6 +17,13 @@ pub(super) async fn look(
     clusters: &Clusters,
     flow: &Flow,
 ) -> Option<Known<GatewayFacts>> {
+    let outdated = context.control.instances_of_retired_pairs(&flow.source);
+    if flow.standby && !outdated.is_empty() {
+        let instances = outdated.join(", ");
+        return Some(Err(format!(
+            "these gateway instances still run for a retired cluster, and would not follow a move: {instances}"
+        )));
+    }
     let (gateway, usage) = match context.gateway_of(flow).transpose()? {
         Ok(found) => Some(found).filter(|(gateway, _)| gateway.cluster == flow.source)?,
         Err(reason) => return Some(Err(reason)),

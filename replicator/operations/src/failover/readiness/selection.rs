@@ -74,7 +74,7 @@ pub(super) fn uncopied(
                 TopicState::Waiting => WhyUncopied::Waiting,
                 TopicState::Orphaned => WhyUncopied::Deleted,
                 TopicState::Excluded | TopicState::Internal => WhyUncopied::LeftOut,
-                TopicState::Copied | TopicState::FromTarget => return None,
+                TopicState::Copied | TopicState::FromTarget | TopicState::Renamed => return None,
             };
             Some(UncopiedTopic {
                 name: topic.clone(),

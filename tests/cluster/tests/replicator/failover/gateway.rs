@@ -15,7 +15,7 @@ use super::pair::Pair;
 use super::site::Authorizer;
 
 /// A running `strait gateway`.
-pub(super) struct Gateway(Child);
+pub(super) struct Gateway(Child, u16);
 
 impl Gateway {
     /// Starts one for the first flow in a daemon's file. Both clusters must have only the broker 1.
@@ -26,13 +26,25 @@ impl Gateway {
                 break first;
             }
         };
-        let (shared, own) = (
-            daemon.log_path().with_file_name("strait.toml"),
-            daemon.log_path().with_file_name("gateway.toml"),
-        );
+        Self::start(daemon, &fs::read_to_string(daemon.log_path().with_file_name("strait.toml"))?, port)
+    }
+
+    /// Replaces the instance by one with another file, at the same address.
+    pub(super) fn restart(self, daemon: &Strait, file: &str) -> Result<Self> {
+        let port = self.1;
+        drop(self);
+        Self::start(daemon, file, port)
+    }
+
+    pub(super) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.1)
+    }
+
+    fn start(daemon: &Strait, file: &str, port: u16) -> Result<Self> {
+        let own = daemon.log_path().with_file_name("gateway.toml");
         let table =
             format!("[gateway]\nlisten = '127.0.0.1:{port}'\nbroker_ids = '1'\nhttp_listen = '127.0.0.1:0'");
-        fs::write(&own, fs::read_to_string(shared)? + &table)?;
+        fs::write(&own, format!("{file}{table}"))?;
         let mut command = Command::new(binary::path());
         Ok(Self(
             command
@@ -41,6 +53,7 @@ impl Gateway {
                 .stdout(Stdio::null())
                 .stderr(Stdio::null())
                 .spawn()?,
+            port,
         ))
     }
 }

@@ -22,6 +22,8 @@ mod hidden_topics;
 mod lagging_follower;
 // Thousands of partitions, far apart.
 mod large_move;
+// From a flow with default names to a retired cluster.
+mod life_cycle;
 mod lock_out;
 // Producers that keep their ids.
 mod moving_producers;

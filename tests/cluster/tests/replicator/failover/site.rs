@@ -108,7 +108,7 @@ impl Site {
         self.ask(async |cluster| Ok(cluster.init_producer_id().await?.producer_id))
     }
 
-    fn ask<T>(&self, question: impl AsyncFnOnce(Cluster) -> Result<T>) -> Result<T> {
+    pub(super) fn ask<T>(&self, question: impl AsyncFnOnce(Cluster) -> Result<T>) -> Result<T> {
         let config = ClientConfig { bootstrap: vec![self.kafka.open_address()], ..ClientConfig::default() };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         runtime.block_on(async { question(Cluster::connect(config).await?).await })

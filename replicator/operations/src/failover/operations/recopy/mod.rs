@@ -25,16 +25,13 @@ use super::progress::Leg;
 use super::saved_topic::{self, with_origin};
 use super::steps::Steps;
 use crate::control::{ControlError, DeletedTopic, How, PlannedRecopy, Rescue};
-use crate::permissions::lacking;
 use crate::permissions::needs::{Need, Operation};
-use crate::permissions::probes::any_connection;
+use crate::permissions::require;
+use crate::traces::SAVED;
 use comparison::Comparison;
 use restore::Restore;
 
-/// Begins the name of the topic for what a recopy has saved. No flow copies such a topic.
-const SAVED: &str = "__strait_saved.";
-
-/// A remote topic that is replaced by a new copy.
+/// A remote topic that is deleted, and what becomes of the records that only it has.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Recopied {
     #[serde(flatten)]
@@ -84,7 +81,7 @@ impl FailoverOperations {
         control.recopy(&planned, how, rescued, before_copy, &was_changed).await
     }
 
-    async fn rescue(
+    pub(super) async fn rescue(
         &self,
         PlannedRecopy { sides, deleted }: &PlannedRecopy,
         rescue: Rescue,
@@ -153,7 +150,6 @@ impl FailoverOperations {
     }
 }
 
-/// A permission that cannot be tested is left to the request that needs it.
 async fn check_permissions(
     PlannedRecopy { sides, deleted }: &PlannedRecopy,
     rescue: Rescue,
@@ -171,13 +167,7 @@ async fn check_permissions(
     for (cluster, alias, topic, operations) in tested {
         let needs =
             Vec::from_iter(operations.iter().map(|operation| Need::to_repair(alias, topic, *operation)));
-        let Ok(connection) = any_connection(cluster).await else { continue };
-        if let Some(lacking) = lacking(&connection, &needs).await.ok().filter(|lacking| !lacking.is_empty()) {
-            return Err(ControlError::Conflict(format!(
-                "nothing was changed, because Strait lacks {} at {alias}; grant that, and run the command again",
-                lacking.join(" and ")
-            )));
-        }
+        require(cluster, alias, &needs).await.map_err(ControlError::Conflict)?;
     }
     Ok(())
 }

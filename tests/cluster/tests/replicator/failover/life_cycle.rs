@@ -1,0 +1,275 @@
+//! The life of a standby on clusters with ACLs: a flow is converted, clients move, a cluster is retired, and Strait is removed.
+
+use std::collections::BTreeSet;
+use std::process::{Command, Output};
+
+use anyhow::{Result, ensure};
+use rdkafka::producer::BaseRecord;
+use strait_cluster_tests::kafka::{CURRENT, OURS};
+use strait_cluster_tests::strait::{Plan, Strait};
+use strait_cluster_tests::wait::{self, Attempt, HANG};
+use strait_cluster_tests::world::World;
+use strait_cluster_tests::writer::Writer;
+use strait_cluster_tests::{binary, groups, topic};
+
+use super::gateway::Gateway;
+use super::moves::await_records;
+use super::site::{Authorizer, DENY, PARTITIONS, Site};
+
+/// Runs a command in the daemon's folder.
+fn run(strait: &Strait, line: &str) -> Result<Output> {
+    let mut command = Command::new(binary::path());
+    command.current_dir(strait.log_path().with_file_name("")).env("STRAIT_ADDRESS", strait.address());
+    Ok(command.args(line.split(' ')).output()?)
+}
+
+/// Expects a command's exit code, and some of its output.
+fn expect(strait: &Strait, line: &str, code: i32, texts: &[&str]) -> Result<()> {
+    let output = run(strait, line)?;
+    let printed = String::from_utf8([output.stderr, output.stdout].concat())?;
+    let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+    ensure!(
+        output.status.code() == Some(code) && texts.iter().all(|text| printed.contains(text)),
+        "{line}: {}\n{printed}\n{}",
+        output.status,
+        strait.log_tail()
+    );
+    Ok(())
+}
+
+fn until(what: &str, check: impl Fn() -> Result<()>) -> Result<()> {
+    wait::until(what, HANG, || check().map(Attempt::Done))
+}
+
+fn await_protection(strait: &Strait) -> Result<()> {
+    until("the protection", || expect(strait, "status --check", 0, &["protected"]))
+}
+
+/// The topics besides Kafka's own.
+fn topics(site: &Site) -> Result<BTreeSet<String>> {
+    let mut names = topic::names(&site.kafka)?;
+    names.retain(|name| name != "__consumer_offsets" && name != "__transaction_state");
+    Ok(names)
+}
+
+/// The names in the ACLs of topics, each with whether the ACL is a DENY.
+fn acl_names(site: &Site) -> Result<BTreeSet<(String, bool)>> {
+    let acls = site.ask(async |cluster| Ok(cluster.describe_topic_acls().await?))?;
+    Ok(acls.into_iter().map(|acl| (acl.resource_name, acl.permission == DENY)).collect())
+}
+
+fn timestamp_type(site: &Site, topic: &str) -> Result<String> {
+    let described = site.ask(async |cluster| {
+        Ok(cluster.describe_some_topic_configs(&[topic.to_owned()], &["message.timestamp.type"]).await?)
+    })?;
+    Ok(described
+        .into_iter()
+        .flat_map(|(_, configs)| configs)
+        .flatten()
+        .filter_map(|config| config.value)
+        .collect())
+}
+
+/// East has ten orders, and ten payments whose transactions have left gaps between their offsets.
+fn start_east() -> Result<Site> {
+    let east = Site::start(OURS, Authorizer::Strict)?;
+    topic::create(&east.kafka, "orders", PARTITIONS, &["message.timestamp.type=LogAppendTime"])?;
+    topic::create(&east.kafka, "payments", PARTITIONS, &[])?;
+    east.admit_application(&["orders", "payments"], "billing")?;
+    east.write("orders", "a", 10, false)?;
+    east.write("payments", "a", 10, true)?;
+    groups::commit(&east.kafka, "billing", &[("orders", 0, 2)])?;
+    Ok(east)
+}
+
+fn ensure_equal(one: &Site, other: &Site) -> Result<()> {
+    for topic in ["orders", "payments"] {
+        let [one, other] = [one, other].map(|site| {
+            let records = site.read(topic)?.into_iter();
+            anyhow::Ok(BTreeSet::from_iter(
+                records.map(|record| (record.partition, record.offset, record.value)),
+            ))
+        });
+        let (one, other) = (one?, other?);
+        ensure!(one == other, "{topic}: {one:?} and {other:?}");
+    }
+    Ok(())
+}
+
+#[test]
+fn a_converted_flow_outlives_its_source_and_leaves_nothing_behind() -> Result<()> {
+    let world = World::enter();
+    let (east, west, north) =
+        (start_east()?, Site::start(CURRENT, Authorizer::Strict)?, Site::start(OURS, Authorizer::Strict)?);
+    let mut plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    plan.clusters.push(("north".to_owned(), north.kafka.open_address()));
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    await_protection(&strait)?;
+
+    println!("the conversion");
+    expect(&strait, "flow convert --dry-run", 0, &["orders copy east.orders 10 0"])?;
+    expect(
+        &strait,
+        "flow convert --yes",
+        0,
+        &["deleted the earlier copy east.orders", "west is a standby now"],
+    )?;
+    ensure_equal(&east, &west)?;
+    let of_old_copies = |name: &String| ["east.orders", "east.payments"].contains(&name.as_str());
+    until("the end of the old copies", || {
+        ensure!(!topics(&west)?.iter().any(of_old_copies), "{:?}", topics(&west));
+        ensure!(!acl_names(&west)?.iter().any(|(name, _)| of_old_copies(name)), "{:?}", acl_names(&west));
+        Ok(())
+    })?;
+    expect(&strait, "flow convert --yes", 0, &["orders keep orders 0 0"])?;
+
+    println!("the move");
+    expect(&strait, "retire east --yes", 5, &["clients may still work at east"])?;
+    await_protection(&strait)?;
+    ensure!(timestamp_type(&west, "orders")? == "CreateTime");
+    expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+    ensure!(
+        [timestamp_type(&east, "orders")?, timestamp_type(&west, "orders")?]
+            == ["CreateTime", "LogAppendTime"]
+    );
+    west.write("orders", "b", 4, false)?;
+    await_records(&east, "orders", 14)?;
+
+    println!("the retirement");
+    expect(&strait, "retire west --yes", 5, &["clients may still work at west"])?;
+    let retire = "retire east --replace-with north";
+    let before = topics(&west)?;
+    expect(
+        &strait,
+        &format!("{retire} --dry-run"),
+        0,
+        &["west topic east.checkpoints.internal", "west flow east--west"],
+    )?;
+    ensure!(topics(&west)? == before);
+    expect(
+        &strait,
+        &format!("{retire} --yes"),
+        0,
+        &["created the standby flow west--north", "east is retired"],
+    )?;
+    ensure!(
+        std::fs::read_to_string(strait.log_path().with_file_name("strait-history-east.html"))?
+            .contains("passed")
+    );
+    ensure!(east.is_closed("orders")?, "a retired cluster takes writes");
+    west.write("orders", "c", 2, false)?;
+    await_records(&north, "orders", 16)?;
+    ensure_equal(&west, &north)?;
+    let remaining = topics(&west)?;
+    ensure!(!remaining.iter().any(|name| name.contains("east") || name == "heartbeats"), "{remaining:?}");
+    await_protection(&strait)?;
+    expect(&strait, "move --to north --yes", 0, &["result: passed"])?;
+    north.write("orders", "d", 2, false)?;
+    await_records(&west, "orders", 18)?;
+
+    println!("the end");
+    expect(&strait, "tools uninstall --yes", 5, &["still runs"])?;
+    strait.stop(HANG)?;
+    expect(&strait, "tools uninstall --yes", 0, &["north topic __strait_state"])?;
+    for site in [&east, &west, &north] {
+        until("the end of Strait's topics and denials", || {
+            ensure!(Vec::from_iter(topics(site)?) == ["orders", "payments"], "{:?}", topics(site));
+            ensure!(!acl_names(site)?.iter().any(|(_, denies)| *denies), "{:?}", acl_names(site));
+            Ok(())
+        })?;
+    }
+    north.write("orders", "e", 2, false).map(drop)
+}
+
+#[test]
+fn a_conversion_replaces_only_the_copies_that_have_other_offsets() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let strait = Strait::start(world.folder(), &plan.with("rename = 'identity'"))?;
+    await_protection(&strait)?;
+    let id_of_orders = || west.ask(async |cluster| Ok(cluster.refresh(None).await?.topics["orders"].id));
+    let before = id_of_orders()?;
+    expect(&strait, "flow convert --yes", 0, &["orders keep", "payments recopy", "west is a standby now"])?;
+    ensure!(id_of_orders()? == before, "orders was copied again");
+    ensure_equal(&east, &west)?;
+    await_protection(&strait)?;
+
+    expect(&strait, "repair recopy invoice.* --yes", 4, &["matches no topic"])?;
+    expect(&strait, "repair recopy (orders|pay.*) --dry-run", 0, &["orders orders", "payments payments"])
+}
+
+#[test]
+fn a_failover_gives_a_standby_the_timestamp_type_of_the_lost_cluster() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    await_protection(&strait)?;
+    ensure_equal(&east, &west)?;
+    let others = Vec::from_iter(topics(&west)?.into_iter().filter(|name| !name.starts_with("__strait_")));
+    ensure!(others == ["orders", "payments"], "{others:?}");
+    until("the stored timestamp type", || {
+        ensure!(west.read("__strait_state")?.iter().any(|record| record.value.contains("LogAppendTime")));
+        Ok(())
+    })?;
+    drop(east);
+    expect(&strait, "move --to west --accept-loss --yes", 0, &[])?;
+    ensure!(timestamp_type(&west, "orders")? == "LogAppendTime");
+    expect(&strait, "retire east --yes", 0, &["east may have records that never reached west"])
+}
+
+#[test]
+fn a_transactional_producer_behind_the_gateway_outlives_a_change_of_the_standby() -> Result<()> {
+    let world = World::enter();
+    let [east, west, north] = [(); 3].map(|()| Site::start(OURS, Authorizer::None));
+    let (east, west, north) = (east?, west?, north?);
+    topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
+    let mut plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    plan.clusters.push(("north".to_owned(), north.kafka.open_address()));
+    let mut strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    let gateway = Gateway::beside(&strait)?;
+    strait.wait_answer("/v1/flows/east--west/gateway", |gateway| gateway["cluster"] == "east")?;
+    let mut writer = Writer::transactional(&gateway.address(), "checkout", &[])?;
+    let mut commit = |value: &str| {
+        writer.begin()?;
+        writer.send(BaseRecord::<str, str>::to("orders").partition(0).payload(value))?;
+        writer.commit()
+    };
+    commit("at east")?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+    commit("at west")?;
+
+    expect(&strait, "retire east --replace-with north --yes", 0, &["restart the gateway's instances"])?;
+    until("the refusal", || {
+        expect(&strait, "move --to north --dry-run", 5, &["still run for a retired cluster"])
+    })?;
+    let _gateway =
+        gateway.restart(&strait, &String::from_utf8(run(&strait, "config export strait.toml")?.stdout)?)?;
+    commit("after the restart")?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to north --yes", 0, &["result: passed"])?;
+    commit("at north")?;
+    let values = Vec::from_iter(north.read("orders")?.into_iter().map(|record| record.value));
+    ensure!(values == ["at east", "at west", "after the restart", "at north"], "{values:?}");
+    Ok(())
+}
+
+#[test]
+fn a_conversion_saves_the_records_that_only_an_earlier_copy_has() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), "orders");
+    let strait = Strait::start(world.folder(), &plan)?;
+    await_records(&west, "east.orders", 10)?;
+    east.ask(async |cluster| Ok(cluster.delete_records(&[(("orders".to_owned(), 0), 3)]).await?))?;
+    expect(
+        &strait,
+        "flow convert --yes",
+        0,
+        &["orders copy east.orders 7 3", "are in __strait_saved.east.orders"],
+    )?;
+    ensure!(Vec::from_iter(west.values("__strait_saved.east.orders")?) == ["a0", "a2", "a4"]);
+    Ok(())
+}
