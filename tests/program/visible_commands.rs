@@ -28,7 +28,7 @@ fn the_help_is_short() {
         let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
         lines.map_while(|line| line.split_whitespace().next()).filter(|name| *name != "help").count()
     };
-    assert_eq!(["", "flow", "failover", "repair", "config"].map(listed), [14, 8, 6, 6, 7]);
+    assert_eq!(["", "flow", "failover", "repair", "config"].map(listed), [15, 9, 6, 6, 7]);
 }
 
 #[test]
