@@ -195,6 +195,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
             follows_deletions: follows_deletions && delivery != Delivery::AtLeastOnce,
             takes_over: false,
             needs_approval: false,
+            is_standby: pairs.len() == 1 && (naming, offsets) == (Naming::Identity, Offsets::Same),
         }
     };
     let flows = pairs.iter().map(&mut flow).collect();

@@ -131,6 +131,7 @@ pub(super) fn draw(seed: u64) -> History {
         flows: vec![Flow {
             naming: Naming::Identity,
             offsets: Offsets::Same,
+            is_standby: true,
             ..Flow::with_defaults(GATEWAY_FLOW)
         }],
         daemons: weighted(&mut random, &[(14, 1), (5, 2), (1, 3)]),

@@ -80,6 +80,7 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| each_flow(history, |flow| flow.starts_at_latest = false),
     |history| each_flow(history, |flow| flow.follows_deletions = false),
     |history| each_flow(history, |flow| flow.takes_over = false),
+    |history| each_flow(history, |flow| flow.is_standby = false),
     |history| each_write(history, |write| write.count = write.count.min(6)),
     |history| each_write(history, |write| (write.records, write.over_seconds) = (Records::Plain, 0)),
     |history| each_move(history, |one| (one.waits, one.is_drill) = (true, false)),
