@@ -169,7 +169,7 @@ fn not_compared(SyncedFacts { kind, name, key, state, differing, .. }: &SyncedFa
         SyncState::Waiting => Difference::unread(*kind, &[], format!("{name} were not compared yet"))
             .with_fix("wait a few seconds, and check again"),
         SyncState::Failed(reason) => {
-            Difference::unreadable(*kind, &[], &format!("{name} of both sides are"), reason)
+            Difference::unknown(*kind, &[], &format!("{name} of both sides are"), reason)
         }
     })
 }

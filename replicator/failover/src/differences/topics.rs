@@ -19,7 +19,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     let (active, standby) = match (&facts.source_topics, &facts.target_topics) {
         (Ok(active), Ok(standby)) => (active, standby),
         (Err(reason), _) | (_, Err(reason)) => {
-            return found.push(Difference::unreadable(Kind::Topic, &[], "remote topics are", reason));
+            return found.push(Difference::unknown(Kind::Topic, &[], "remote topics are", reason));
         }
     };
     let reasons = BTreeMap::from_iter(facts.not_copied.iter().map(|topic| (&topic.name, topic.why)));
