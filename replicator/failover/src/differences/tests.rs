@@ -82,7 +82,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
     ("config/orders/max.message.bytes", Warning, true, "=999 at west", |facts| {
         configure(facts, "max.message.bytes", ["1000", "999"], ConfigOrigin::StaticBroker);
     }),
-    ("unknown/config/west", Unknown, false, "denied", |facts| facts.unknown_configs.push(("west".to_owned(), "denied".to_owned()))),
+    ("unknown/config/west", Unknown, true, "denied", |facts| facts.unknown_configs.push(("west".to_owned(), "denied".to_owned()))),
     ("log_start/orders", LeftOut, false, "west still holds 7 offsets of orders", |facts| start(facts, Some(10), false)),
     ("log_start/orders", Lag, false, "7 offsets", |facts| start(facts, Some(10), true)),
     ("unknown/log_start/orders", Unknown, false, "not known", |facts| start(facts, None, true)),
@@ -98,7 +98,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
     ("group/billing/orders", LeftOut, false, "at west, but not at east", |facts| {
         facts.unsynced.groups = Ok([BTreeSet::new(), [("billing".to_owned(), "orders".to_owned())].into()]);
     }),
-    ("unknown/group/standby", Unknown, false, "denied", |facts| facts.unsynced.groups = Err("denied".to_owned())),
+    ("unknown/group/standby", Unknown, true, "denied", |facts| facts.unsynced.groups = Err("denied".to_owned())),
     ("quota/user=shop/request_percentage", LeftOut, false, "west has the quota", |facts| {
         let entity = QuotaEntity::of_parts([("user", Some("shop"))]).expect("a user");
         let quota = ClientQuota { entity, key: "request_percentage".to_owned() };
@@ -122,12 +122,12 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         unsynced(facts, WhyUnsynced::Failed);
     }),
     ("acl/one", LeftOut, false, "west lacks one ACL", |facts| unsynced(facts, WhyUnsynced::LeftOut)),
-    ("acl/one", UntilMove, false, "west lacks one ACL", |facts| unsynced(facts, WhyUnsynced::AllowsWrites)),
+    ("acl/one", UntilMove, false, "is not copied to west", |facts| unsynced(facts, WhyUnsynced::AllowsWrites)),
     ("acl/*", LeftOut, false, "sync_topic_acls is off", |facts| facts.synced[0].state = SyncState::Off),
     ("unknown/acl", Unknown, false, "denied", |facts| facts.synced[0].state = SyncState::Failed("denied".to_owned())),
     ("user/shop/SCRAM-SHA-512", Blocking, true, "cannot log in", MISSING_USER),
     ("user/shop/SCRAM-SHA-512", Warning, true, "but east does not", |facts| facts.access.logins = Ok([BTreeSet::new(), shop()])),
-    ("unknown/user/applications", Unknown, false, "denied", |facts| facts.access.logins = Err("denied".to_owned())),
+    ("unknown/user/applications", Unknown, true, "denied", |facts| facts.access.logins = Err("denied".to_owned())),
     ("schema/*", LeftOut, false, "not copied", |facts| facts.schemas = None),
     ("schema/versions", Blocking, false, "lacks 2 schema versions", |facts| {
         let schemas = facts.schemas.as_mut().expect("registries");
