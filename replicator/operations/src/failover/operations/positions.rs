@@ -155,7 +155,8 @@ async fn choose(
         let is_discarded = facts.copied.is_some() && valid.is_none() && stored.is_some();
         facts.is_recreated = opened_id.map_or(is_discarded, |id| *id != topic.id.to_string());
         facts.is_home_recreated = recreated.contains(place);
-        facts.is_home_replaced = starting.replaced.contains(&place.0);
+        // A recopy has replaced the remote topic too, so it has no older records.
+        facts.is_home_replaced = starting.replaced.contains(&place.0) && !is_discarded;
         facts.is_home_missing = !home_ends.contains_key(place);
         facts.home_end = home_ends.get(place).copied().unwrap_or(0);
         facts.remote_start = remote_starts.get(&remote).copied();
@@ -172,14 +173,7 @@ async fn choose(
             chosen.shifted.extend(position.map(|position| (remote, position)));
             continue;
         };
-        // A recopy has replaced the remote topic too, so it has no older records.
-        let is_home_replaced = facts.is_home_replaced && !is_discarded;
-        note_recreation(
-            &leg.flow,
-            (&remote.0, &place.0),
-            &PartitionFacts { is_home_replaced, ..facts },
-            findings,
-        );
+        note_recreation(&leg.flow, (&remote.0, &place.0), &facts, findings);
         let refill = match damage.filter(|_| start.refills) {
             Some(damage) => damage.kept_copies_until.filter(|_| !facts.is_recreated).unwrap_or(0)..*end,
             None => earlier_refill,
