@@ -57,7 +57,17 @@ fn with_overrides(file: &Path, overrides: &[Override]) -> Result<String, Failure
     };
     let mut document: DocumentMut = load::text(file)?.parse().map_err(|_| unsupported())?;
     let flows = document.get_mut("flows").and_then(Item::as_array_of_tables_mut).ok_or_else(unsupported)?;
+    let is_created = |flow: &str| overrides.iter().any(|one| one.key.is_none() && one.flow == flow);
     for one in overrides.iter().filter(|one| one.kind != OverrideKind::Ignored) {
+        if let Some(key) =
+            one.key.as_ref().filter(|_| one.kind == OverrideKind::Creates && !is_created(&one.flow))
+        {
+            output::tell(&format!(
+                "warning: {key} of {} stays a change, because no file has that reverse flow",
+                one.flow
+            ));
+            continue;
+        }
         apply(flows, one).ok_or_else(|| {
             load::wrong(
                 file,

@@ -56,9 +56,12 @@ impl Records {
         let standby = self.applied_to(stored.clone()).remove(Flow::STANDBY);
         let switched = of_file.zip(standby).and_then(|(flow, one)| with_override(flow, Flow::STANDBY, &one));
         let is_of_file = |(name, setting): &mut (String, Setting)| {
-            switched.as_ref().filter(|_| name != Flow::STANDBY).or(of_file).is_some_and(|flow| {
-                is_override(name) && with_override(flow, name, setting).as_ref() == Some(flow)
-            })
+            // Only a file can pause a topic from the start.
+            let pauses_nothing = of_file.is_none() && name == "paused_topics" && setting.value == "[]";
+            pauses_nothing
+                || switched.as_ref().filter(|_| name != Flow::STANDBY).or(of_file).is_some_and(|flow| {
+                    is_override(name) && with_override(flow, name, setting).as_ref() == Some(flow)
+                })
         };
         self.removed.extend(self.written.extract_if(.., is_of_file).map(|(name, _)| name));
         self.removed.retain(|name| stored.contains_key(name));
