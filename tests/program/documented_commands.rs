@@ -34,6 +34,9 @@ const ELSEWHERE: &[&str] = &[
     "strait tools bootstrap",
     // Its examples need a cluster that is lost: `tests/cluster/tests/replicator/failover/runbooks.rs`.
     "strait move",
+    // These would end the demo's flow for the other pages: `tests/cluster/tests/replicator/failover/life_cycle.rs`.
+    "strait flow convert",
+    "strait retire",
     // The demo has no users that could differ: `tests/cluster/tests/replicator/applications.rs`.
     "strait repair accept east--west user/",
     "strait tools topic alter orders --set strait.clients",
