@@ -98,7 +98,7 @@ fn deleted_topics(flow: &FlowFacts) -> Option<Problem> {
     };
     let advice = format!(
         "If {topic} was deleted on purpose, {prune}keep the copy with `strait repair accept {id} topic/{topic}`. \
-         Otherwise restore the topic before an application creates it again."
+         Otherwise stop its consumer groups, and restore the topic before an application creates it again."
     );
     Some(Problem::new(Code::TopicDeleted, id, "", message, NextStep::restore(advice, id, topic)))
 }

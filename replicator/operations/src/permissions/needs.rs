@@ -80,9 +80,9 @@ impl Need {
         }
     }
 
-    /// For a topic or group that Strait no longer needs.
-    pub(crate) fn to_delete(cluster: &str, resource_type: ResourceType, name: &str) -> Self {
-        Self { resource_type, purpose: "removing it", ..Self::to_repair(cluster, name, Operation::Delete) }
+    /// For a topic that Strait no longer needs.
+    pub(crate) fn to_delete(cluster: &str, topic: &str) -> Self {
+        Self { purpose: "removing it", ..Self::to_repair(cluster, topic, Operation::Delete) }
     }
 
     /// A failover creates ACLs on both clusters to stop producers.

@@ -17,7 +17,7 @@ use strait_replicator_core::rename::{ReplicationPolicy, canary_topic};
 use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
 
-use crate::permissions::needs::{Need, ResourceType};
+use crate::permissions::needs::Need;
 use crate::permissions::require;
 pub(crate) use acls::RecordedAcls;
 pub use uninstall::Uninstallation;
@@ -103,12 +103,9 @@ impl Traces {
             obsolete_acls.extend(denials);
         }
 
-        let of_topics = topics.iter().map(|topic| Need::to_delete(alias, ResourceType::Topic, topic));
-        let of_groups = groups.iter().map(|group| Need::to_delete(alias, ResourceType::Group, group));
+        let of_topics = topics.iter().map(|topic| Need::to_delete(alias, topic));
         let of_acls = obsolete_acls.acls().next().map(|_| Need::to_change_acls(alias));
-        require(&cluster, alias, &Vec::from_iter(of_topics.chain(of_groups).chain(of_acls)))
-            .await
-            .map_err(TraceError)?;
+        require(&cluster, alias, &Vec::from_iter(of_topics.chain(of_acls))).await.map_err(TraceError)?;
         let adopted_acls = scope.opens.then_some(recorded);
         Ok(Self {
             alias: alias.to_owned(),
@@ -145,9 +142,10 @@ impl Traces {
         }
         let groups = cluster.delete_groups(&Vec::from_iter(self.groups.iter().cloned())).await;
         for (group, result) in groups.map_err(|error| TraceError::at(alias, error))? {
-            result.map_err(|error| {
-                TraceError::at(alias, format!("failed to delete the group {group}: {error}"))
-            })?;
+            // Kafka soon drops such a group itself, because it has offsets only in the topics that are deleted next.
+            if let Some(error) = result.err().filter(|error| !error.code.is_authorization()) {
+                return Err(TraceError::at(alias, format!("failed to delete the group {group}: {error}")));
+            }
         }
         if self.topics.is_empty() {
             return Ok(());

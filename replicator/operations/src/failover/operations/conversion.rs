@@ -15,7 +15,7 @@ use super::FailoverOperations;
 use super::outcome::NotDone;
 use super::progress::{Leg, listed, starts_at};
 use crate::control::{Change, ControlError, Edit, How};
-use crate::permissions::needs::{Name, Need, ResourceType, Selected, Setup, of_flow};
+use crate::permissions::needs::{Name, Need, Selected, Setup, of_flow};
 use crate::permissions::require;
 
 /// A flow that becomes a standby.
@@ -144,7 +144,7 @@ fn needs(standby: &Flow, topics: &[ConvertedTopic]) -> Vec<Need> {
     needs.retain(|need| need.cluster == standby.target && names.contains(&need.name.text));
     let earlier =
         topics.iter().filter(|one| one.action == ConversionAction::Copy).flat_map(|one| &one.earlier_copy);
-    needs.extend(earlier.map(|copy| Need::to_delete(&standby.target, ResourceType::Topic, copy)));
+    needs.extend(earlier.map(|copy| Need::to_delete(&standby.target, copy)));
     needs
 }
 

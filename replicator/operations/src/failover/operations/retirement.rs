@@ -244,7 +244,8 @@ impl FailoverOperations {
                 outward.source, outward.target
             ),
             false => {
-                "restart the gateway's instances one by one with the new file; their clients keep running"
+                "add the new standby's brokers to gateway.broker_ids, and restart the gateway's instances one by one with the new file; their \
+                 clients keep running"
                     .to_owned()
             }
         }))

@@ -126,6 +126,7 @@ fn a_converted_flow_outlives_its_source_and_leaves_nothing_behind() -> Result<()
     println!("the move");
     expect(&strait, "retire east --yes", 5, &["clients may still work at east"])?;
     await_protection(&strait)?;
+    expect(&strait, "failover drill", 0, &["passed"])?;
     ensure!(timestamp_type(&west, "orders")? == "CreateTime");
     expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
     ensure!(
@@ -243,7 +244,12 @@ fn a_transactional_producer_behind_the_gateway_outlives_a_change_of_the_standby(
 
     expect(&strait, "retire east --replace-with north --yes", 0, &["restart the gateway's instances"])?;
     until("the refusal", || {
-        expect(&strait, "move --to north --dry-run", 5, &["still run for a retired cluster"])
+        expect(
+            &strait,
+            "move --to north --dry-run",
+            0,
+            &["would be refused", "still run for a retired cluster"],
+        )
     })?;
     let _gateway =
         gateway.restart(&strait, &String::from_utf8(run(&strait, "config export strait.toml")?.stdout)?)?;
@@ -271,5 +277,27 @@ fn a_conversion_saves_the_records_that_only_an_earlier_copy_has() -> Result<()> 
         &["orders copy east.orders 7 3", "are in __strait_saved.east.orders"],
     )?;
     ensure!(Vec::from_iter(west.values("__strait_saved.east.orders")?) == ["a0", "a2", "a4"]);
+    Ok(())
+}
+
+#[test]
+fn a_topic_that_is_restored_while_clients_are_away_returns_with_equal_offsets() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+    west.ask(async |cluster| Ok(cluster.delete_topics(&["payments".to_owned()]).await?))?;
+    until("the alarm", || expect(&strait, "status", 0, &["repair restore west--east payments"]))?;
+    expect(&strait, "repair restore west--east payments --yes", 0, &[])?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to east --yes", 0, &["result: passed"])?;
+    east.write("payments", "b", 2, false)?;
+    await_records(&west, "payments", 12)?;
+    ensure_equal(&east, &west)?;
+    await_protection(&strait)?;
+    let exported = run(&strait, "config export strait.toml")?;
+    ensure!(exported.status.success() && exported.stderr.is_empty(), "{exported:?}");
     Ok(())
 }
