@@ -89,7 +89,7 @@ impl ConfigPair<'_> {
             let (name, Some(value)) = (entry.name.as_str(), entry.value.as_deref()) else { continue };
             let is_set_by_move = policy.is_standby && policy.is_synced && PRODUCER_CONFIGS.contains(&name);
             if AGE_LIMITS.contains(&name) && !is_set_by_move {
-                found.extend(self.age_limit(name, value));
+                found.extend(self.age_limit(name, value, policy));
                 continue;
             }
             // Versions of Kafka differ in the configs that they have.
@@ -117,13 +117,18 @@ impl ConfigPair<'_> {
         found
     }
 
-    fn age_limit(&self, name: &str, value: &str) -> Option<Difference> {
+    /// A move lifts it, unless each cluster has applications of its own.
+    fn age_limit(&self, name: &str, value: &str, policy: &ConfigPolicy) -> Option<Difference> {
         let (topic, ms) = (self.topics[0], value.parse::<i64>().ok().filter(|ms| *ms < i64::MAX)?);
         let found = format!(
-            "{topic} has {name}={ms}, so unless a move lifts that, it refuses older records that are copied back"
+            "{topic} has {name}={ms} at {}, so it refuses older records that are copied back",
+            self.clusters[0]
         );
-        let difference = Difference::new(Kind::Config, &[topic, name], State::Warning, found)
-            .with_fix("grant Strait AlterConfigs on it; with flows in both directions, remove that config before a move");
+        let difference = Difference::new(Kind::Config, &[topic, name], State::UntilMove, found);
+        let difference = match policy.flows.len() > 1 {
+            true => difference.in_state(State::Warning).with_fix("remove that config before a move"),
+            false => difference,
+        };
         Some(difference.with_values(Some(ms), None::<i64>))
     }
 

@@ -79,6 +79,9 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         configure(facts, "message.timestamp.type", ["LogAppendTime", "CreateTime"], ConfigOrigin::Topic);
         facts.config_policy.excluded.insert("message.timestamp.type");
     }),
+    ("config/orders/message.timestamp.before.max.ms", UntilMove, false, "=60000 at east", |facts| {
+        configure(facts, "message.timestamp.before.max.ms", ["60000", "9223372036854775807"], ConfigOrigin::Topic);
+    }),
     ("config/orders/max.message.bytes", Warning, true, "=999 at west", |facts| {
         configure(facts, "max.message.bytes", ["1000", "999"], ConfigOrigin::StaticBroker);
     }),

@@ -465,6 +465,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
         (Check::RemoteTopics, Warning, "refuses older records", "before a move", |facts| {
             set_config(&mut source(facts).configs, "message.timestamp.before.max.ms", "60000");
+            facts.config_policy.flows = vec!["east--west".to_owned(), "west--east".to_owned()];
         }),
         (Check::Groups, Warning, "copy has just begun", "next sync", |facts| {
             facts.groups.awaits_sync = true;
