@@ -92,6 +92,7 @@ CHECKING = [
 ]
 
 MOVING = [
+    Call("restore_topic", query=DRY, names={"topic": "retired"}),
     Call("accept_difference", {"name": "topic/retired"}, until=has_state("accepted")),
     # Otherwise the reverse flow would copy it back.
     Call("prune_topic", names={"topic": "retired"}),
