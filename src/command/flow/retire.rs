@@ -1,6 +1,6 @@
 //! `strait retire`: ends the pairs of a cluster that leaves for good.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// Make this cluster of the configuration the standby instead, for the same topics.
     #[arg(long, value_name = "CLUSTER")]
     replace_with: Option<String>,
-    /// File to which the reports and the audit log are exported first, unless it exists. Default: strait-history-CLUSTER.html.
+    /// File to which the reports and the audit log are exported first. If it exists, the name gets a number. Default: strait-history-CLUSTER.html.
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
     #[command(flatten)]
@@ -54,11 +54,8 @@ pub(crate) fn run(
         tell_rest(&planned, "would create").map(|()| (&REMOVED, rows_of(&planned, "removed", &REMOVED)))
     })?;
     let history = history.clone().unwrap_or_else(|| format!("strait-history-{cluster}.html").into());
-    // Some reports are stored at the retired cluster. A second attempt may find fewer of them than the first.
-    if !history.exists() {
-        let query = vec![("export", "true"), ("since_ms", "0")];
-        audit::export(daemon, &Request { query, ..Request::get(&["v1", "audit"]) }, &history)?;
-    }
+    let query = vec![("export", "true"), ("since_ms", "0")];
+    audit::export(daemon, &Request { query, ..Request::get(&["v1", "audit"]) }, &unused_name(&history))?;
     let answer = call(false)?;
     show(shared.output, &answer, "removed", &REMOVED)?;
     tell_rest(&answer, "created")?;
@@ -66,6 +63,16 @@ pub(crate) fn run(
         "{cluster} is retired. `strait config export FILE` prints your configuration file with the new flows; take [clusters.{cluster}] out of that."
     ));
     Ok(())
+}
+
+/// `wanted`, or that name with a number. The file of an earlier attempt may have reports that are gone since, and lacks the later ones.
+fn unused_name(wanted: &Path) -> PathBuf {
+    let (mut name, mut number) = (wanted.to_owned(), 1);
+    while name.exists() {
+        number += 1;
+        name = wanted.with_extension(format!("{number}.html"));
+    }
+    name
 }
 
 fn tell_rest(answer: &Value, verb: &str) -> Result<(), Failure> {

@@ -147,16 +147,16 @@ fn a_converted_flow_outlives_its_source_and_leaves_nothing_behind() -> Result<()
         &["west topic east.checkpoints.internal", "west flow east--west"],
     )?;
     ensure!(topics(&west)? == before);
+    let earlier = strait.log_path().with_file_name("strait-history-east.html");
+    std::fs::write(&earlier, "an earlier export")?;
     expect(
         &strait,
         &format!("{retire} --yes"),
         0,
         &["created the standby flow west--north", "east is retired"],
     )?;
-    ensure!(
-        std::fs::read_to_string(strait.log_path().with_file_name("strait-history-east.html"))?
-            .contains("passed")
-    );
+    ensure!(std::fs::read_to_string(earlier.with_extension("2.html"))?.contains("passed"));
+    ensure!(std::fs::read_to_string(earlier)? == "an earlier export");
     ensure!(east.is_closed("orders")?, "a retired cluster takes writes");
     west.write("orders", "c", 2, false)?;
     await_records(&north, "orders", 16)?;
