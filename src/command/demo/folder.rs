@@ -21,6 +21,7 @@ pub(super) struct Running {
 }
 
 /// A folder that one demo uses at a time.
+#[derive(Clone)]
 pub(super) struct Folder {
     path: PathBuf,
     is_kept: bool,

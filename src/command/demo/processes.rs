@@ -37,7 +37,7 @@ struct Process {
 
 pub(super) struct Processes {
     processes: Vec<Process>,
-    folder: PathBuf,
+    folder: Folder,
 }
 
 impl Processes {
@@ -56,7 +56,7 @@ impl Processes {
         std::fs::write(&config, text).context("strait.toml")?;
         let configured =
             |command: &str| [command, "--config", &config.display().to_string()].map(str::to_owned).to_vec();
-        let mut started = Self { processes: Vec::new(), folder: path.to_owned() };
+        let mut started = Self { processes: Vec::new(), folder: folder.clone() };
         started.add("east", east.clone(), broker("east", &east))?;
         started.add("west", west.clone(), broker("west", &west))?;
         started.wait_for_all().await?;
@@ -70,7 +70,7 @@ impl Processes {
     }
 
     fn add(&mut self, name: &'static str, address: String, arguments: Vec<String>) -> anyhow::Result<()> {
-        let log = self.folder.join(format!("{name}.log"));
+        let log = self.folder.path().join(format!("{name}.log"));
         let child = spawn(&arguments, &log)?;
         self.processes.push(Process { name, address, arguments, log, child, ended_at: None });
         Ok(())
@@ -95,7 +95,7 @@ impl Processes {
     fn write(&self) -> anyhow::Result<()> {
         let ids: BTreeMap<String, u32> =
             self.processes.iter().map(|process| (process.name.to_owned(), process.child.id())).collect();
-        Folder::at(Some(self.folder.clone())).write(ids)
+        self.folder.write(ids)
     }
 
     fn address(&self, name: &str) -> &str {
@@ -121,10 +121,10 @@ impl Processes {
 
     /// Starts processes again that ended some seconds ago.
     pub(super) fn keep_running(&mut self) -> anyhow::Result<()> {
-        let (folder, mut is_changed) = (Folder::at(Some(self.folder.clone())), false);
+        let mut is_changed = false;
         for process in &mut self.processes {
             match process.ended_at {
-                Some(ended_at) if ended_at.elapsed() >= AWAY && !folder.is_kept_down(process.name) => {
+                Some(ended_at) if ended_at.elapsed() >= AWAY && !self.folder.is_kept_down(process.name) => {
                     process.child = spawn(&process.arguments, &process.log)?;
                     process.ended_at = None;
                     is_changed = true;
@@ -144,7 +144,7 @@ impl Processes {
 
     /// From now on, no process is kept down.
     pub(super) fn let_all_start(&self) {
-        Folder::at(Some(self.folder.clone())).let_all_start();
+        self.folder.let_all_start();
     }
 
     /// Which of them run.
