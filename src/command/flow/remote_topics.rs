@@ -99,21 +99,12 @@ impl Deletion<'_> {
             output::tell("no orphaned topics");
             return Ok(());
         }
-        self.run(
-            output,
-            ("prune", &[]),
-            &topics,
-            "delete these remote topics, whose records may exist nowhere else",
-            &PRUNED,
-        )
-        .map(|answer| {
-            answer["topics"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .filter(|_| !self.change.is_dry())
-                .for_each(Self::tell_saved)
-        })
+        let question = "delete these remote topics, whose records may exist nowhere else";
+        let answer = self.run(output, ("prune", &[]), &topics, question, &PRUNED)?;
+        if !self.change.is_dry() {
+            answer["topics"].as_array().into_iter().flatten().for_each(Self::tell_saved);
+        }
+        Ok(())
     }
 
     /// The topics in a state, each of which has a remote topic that gets no more records.
