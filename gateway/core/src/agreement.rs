@@ -14,6 +14,7 @@ use strait_replicator_core::lease::{Lease, LeaseTerms, Moment};
 
 use crate::gate::{Gate, Now};
 use crate::route::Route;
+use crate::succession::OwnPair;
 
 /// After a longer time without any instance, a cluster that answers alone may have been given up meanwhile.
 const LONGEST_BREAK: Duration = Duration::from_secs(60);
@@ -44,6 +45,8 @@ struct Side {
     renewed_at: Option<Now>,
     /// The last renewal of each other instance, and since when it has been the last.
     others: BTreeMap<String, (u64, Now)>,
+    /// The records of the gateways of other pairs. They matter only until the instance serves.
+    other_pairs: Vec<Records>,
 }
 
 /// The knowledge of one instance. Sides are numbered as in a [`Board`]: the flow's source is 0.
@@ -93,6 +96,11 @@ impl Agreement {
 
     pub fn board(&self) -> &Board {
         &self.board
+    }
+
+    /// Takes what the gateways of other pairs have stored at a cluster. It must come before [`Self::on_read`], until there is a route.
+    pub fn on_other_pairs(&mut self, side: usize, records: Vec<Records>) {
+        self.sides[side].other_pairs = records;
     }
 
     /// A cluster has been read to its end.
@@ -171,10 +179,10 @@ impl Agreement {
             Err(damaged) => self.damage = Some(damaged.to_string()),
         }
         let Some(directive) = &self.directive else { return };
-        let is_due = self
-            .route
-            .as_ref()
-            .map_or(self.is_certain && self.regained_at.is_none(), |route| route.term != directive.term);
+        let is_due = match &self.route {
+            Some(route) => route.term != directive.term,
+            None => self.is_certain && self.regained_at.is_none() && self.inheritance().is_none(),
+        };
         match is_due.then(|| self.board.arrival(directive.arrival.as_ref())) {
             Some(_) if directive.term.number() > LAST_TERM => {
                 self.damage = Some(format!("the gateway supports at most {LAST_TERM} moves"))
@@ -276,8 +284,10 @@ impl Agreement {
 
     /// What to store at a cluster with the next presence: the directive if it lacks that, or the first one.
     pub fn renewal(&mut self, side: usize, now: Now) -> Renewal {
-        let directive = self.directive.clone().or_else(|| self.first_directive());
-        let written = directive.map(|directive| self.board.lacking(side, &directive)).unwrap_or_default();
+        let written = self.inheritance().unwrap_or_else(|| {
+            let directive = self.directive.clone().or_else(|| self.first_directive());
+            directive.map(|directive| self.board.lacking(side, &directive)).unwrap_or_default()
+        });
         let (known, mut gone) = (std::mem::take(&mut self.sides[side].others), Vec::new());
         for (instance, presence) in
             self.board.0[side].presences().filter(|(instance, _)| *instance != self.instance)
@@ -298,15 +308,33 @@ impl Agreement {
         Renewal { written, gone }
     }
 
-    fn first_directive(&self) -> Option<Directive> {
+    /// The side at which a gateway without a directive begins, once that is certain.
+    fn first_side(&self) -> Option<&Side> {
         let assumed =
             self.assumed.as_deref().filter(|_| self.sides.iter().any(|side| side.renewed_at.is_none()));
         let alias = self
             .active()
             .map_or(assumed.or(Some(&self.sides[0].alias)), |placement| placement.writes_at(None))?;
         let side = self.sides.iter().find(|side| side.alias == alias && side.renewed_at.is_some())?;
-        (self.is_certain && self.damage.is_none())
-            .then(|| Directive::first(side.alias.clone(), side.cluster_id.clone()))
+        (self.is_certain && self.damage.is_none()).then_some(side)
+    }
+
+    fn first_directive(&self) -> Option<Directive> {
+        self.first_side().map(|side| Directive::first(side.alias.clone(), side.cluster_id.clone()))
+    }
+
+    /// The records with which this pair continues the gateway of another one, if it has yet to store them.
+    fn inheritance(&self) -> Option<Vec<(String, String)>> {
+        if self.route.is_some() || !self.is_certain || self.damage.is_some() {
+            return None;
+        }
+        let directive = self.directive.as_ref();
+        let cluster = directive.map(|own| &own.cluster).or_else(|| Some(&self.first_side()?.alias))?;
+        let others = self
+            .sides
+            .iter()
+            .flat_map(|side| side.other_pairs.iter().map(|records| (side.alias.as_str(), records)));
+        OwnPair { board: &self.board, directive, placement: self.active(), cluster }.inheritance(others)
     }
 }
 

@@ -21,6 +21,8 @@ mod request;
 mod route;
 // One connection.
 mod session;
+// What a gateway takes over from that of another pair.
+mod succession;
 // One file for each family of requests.
 mod translate;
 

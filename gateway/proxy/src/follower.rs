@@ -1,10 +1,11 @@
 //! Follows the state topic of one cluster, and renews this instance's presence there.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use strait_client::{ClientConfig, ClientError, Cluster};
-use strait_failover::gateways::{Order, Records, owner_of};
+use strait_failover::gateways::{Order, Records, is_owner, owner_of};
 use strait_failover::placement::Placement;
 use strait_failover::placement::earlier::Stored;
 use strait_gateway_core::Renewal;
@@ -135,13 +136,15 @@ impl<'a> Follower<'a> {
             }
             return Err(error);
         }
-        let owner = owner_of(&self.pair_id);
-        let records = self.view.state.iter().filter_map(|record| match record {
-            (Key::Setting { flow, name }, Value::Setting(setting)) if *flow == owner => {
-                Some((name, &setting.value))
+        let mut by_owner = BTreeMap::<&str, Vec<_>>::new();
+        for record in self.view.state.iter() {
+            if let (Key::Setting { flow, name }, Value::Setting(setting)) = record
+                && is_owner(flow)
+            {
+                by_owner.entry(flow).or_default().push((name, &setting.value));
             }
-            _ => None,
-        });
+        }
+        let records = by_owner.remove(owner_of(&self.pair_id).as_str()).unwrap_or_default();
         let active = match self
             .view
             .state
@@ -154,6 +157,9 @@ impl<'a> Follower<'a> {
         };
         let (side, traffic) = (self.side, &self.instance.traffic);
         traffic.update(|agreement, _| {
+            let others = by_owner.into_values().filter(|_| agreement.route().is_none());
+            let others = others.map(|records| Records::default().updated(records)).collect();
+            agreement.on_other_pairs(side, others);
             agreement.on_read(side, agreement.board().0[side].updated(records), active, cluster.cluster_id())
         });
         if !std::mem::replace(&mut self.has_taken_over_usage, true) {
@@ -164,7 +170,9 @@ impl<'a> Follower<'a> {
 
     fn take_over_usage(&self) {
         let board = self.instance.traffic.look(|agreement, _| agreement.board().clone());
-        let others = board.usage(unix_ms());
+        let mut others = board.usage(unix_ms());
+        // An earlier standby must not limit what clients are offered.
+        others.offers.retain(|alias, _| self.instance.clusters.iter().any(|one| one.alias == *alias));
         lock(&self.instance.usage).merge(others, unix_ms());
     }
 

@@ -227,3 +227,61 @@ fn the_presence_of_a_dead_instance_is_removed_after_two_minutes() {
         assert_eq!(clusters.records[WEST].contains_key("presence/a"), expected);
     }
 }
+
+/// What the gateway of another pair has left at a cluster, after a move at 5 s took its clients to `cluster`.
+fn other_pair(cluster: &str, term: u64, served_at_ms: i64) -> Records {
+    let (stored, mut records) = arrival_records("1005000-promote", &Arrival::default());
+    let mut directive = Directive::first(cluster.to_owned(), Some("first".to_owned()))
+        .followed_by(Phase::Serving, at(5.0).unix_ms);
+    (directive.term, directive.arrival) = (Term::new(term), Some(stored));
+    let presence = Presence { cluster: Some(cluster.to_owned()), at_ms: served_at_ms, ..Presence::default() };
+    records.extend([directive.record(), presence.record("old")]);
+    Records::default().updated(records.iter().map(|(name, text)| (name, text)))
+}
+
+#[test]
+fn a_gateway_with_a_new_standby_continues_the_last_term_of_its_cluster() {
+    for (left, term, cluster_id) in [
+        (vec![("east", 3), ("east", 1)], 3, "first"),
+        // That gateway's clients have gone elsewhere.
+        (vec![("south", 4)], 0, "id-0"),
+    ] {
+        let (mut clusters, mut gateway) = (Clusters::default(), instance("a", None));
+        gateway.on_other_pairs(EAST, left.iter().map(|(at, term)| other_pair(at, *term, 0)).collect());
+        clusters.renew(&mut gateway, &[EAST, WEST], 10..=11);
+        let stored = clusters.newest();
+        assert_eq!((stored.term, stored.shown_cluster_id.as_deref()), (Term::new(term), Some(cluster_id)));
+        assert_eq!(
+            (writes_at(&gateway, at(11.0)), gateway.gate(at(11.0)).term()),
+            (Some("east"), stored.term)
+        );
+    }
+}
+
+#[test]
+fn a_pair_that_is_used_again_continues_a_later_term_unless_it_has_served_meanwhile() {
+    for (served_until, term) in [(2, 2), (8, 0)] {
+        let ((mut clusters, mut earlier), mut gateway) = (serving(), instance("b", None));
+        clusters.renew(&mut earlier, &[EAST, WEST], 2..=served_until);
+        gateway.on_other_pairs(EAST, vec![other_pair("east", 2, 0)]);
+        clusters.renew(&mut gateway, &[EAST, WEST], 10..=11);
+        assert_eq!(gateway.route().map(|route| route.term()), Some(Term::new(term)));
+    }
+}
+
+#[test]
+fn a_move_before_the_restart_holds_the_clients_of_the_earlier_pair_until_they_are_directed() {
+    let failover = Operation::new("east--west", OperationKind::Failover, Options::default(), at(9.0).unix_ms);
+    let placement = Placement::new("east", "west").changed(|placement| {
+        placement.begin(Request::new(&failover, "east", TopicSet::ALL));
+        placement.enter(placement::Phase::Leaving, failover.started_at_ms);
+        placement.enter(placement::Phase::Opening, failover.started_at_ms);
+    });
+    for (served_at_ms, term, expected) in [(at(8.0).unix_ms, 3, None), (0, 0, Some("west"))] {
+        let mut clusters = Clusters { active: [None, Some(placement.clone())], ..Clusters::default() };
+        let mut gateway = instance("a", None);
+        gateway.on_other_pairs(EAST, vec![other_pair("east", 3, served_at_ms)]);
+        clusters.renew(&mut gateway, &[EAST, WEST], 10..=11);
+        assert_eq!((clusters.newest().term, writes_at(&gateway, at(11.0))), (Term::new(term), expected));
+    }
+}

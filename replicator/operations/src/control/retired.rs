@@ -44,13 +44,17 @@ impl Control {
             .is_some_and(|stored| owners.iter().any(|owner| stored.contains_key(owner)))
     }
 
-    /// The instances of a gateway that serve at a cluster for a retired pair. No move reaches them.
+    /// The instances of a gateway that serve at a cluster for a pair without a flow. No move reaches them.
     pub(crate) fn instances_of_retired_pairs(&self, alias: &str) -> Vec<String> {
+        let in_use = BTreeSet::from_iter(self.flows().values().map(|one| owner_of(&one.flow.pair_id())));
         let (known, now_ms) = (self.known(), unix_ms());
-        let records =
-            known.retired_at(alias).filter_map(|(pair, _)| known.gateways.get(alias)?.get(&owner_of(pair)));
-        let presences = records.flat_map(|records| records.presences());
-        let serving = presences.filter(|(_, one)| !one.is_stopped && one.is_recent_at(now_ms));
+        let records = known.gateways.get(alias).into_iter().flatten();
+        let presences = records
+            .filter(|(owner, _)| !in_use.contains(*owner))
+            .flat_map(|(_, records)| records.presences());
+        let serving = presences.filter(|(_, one)| {
+            !one.is_stopped && one.is_recent_at(now_ms) && one.cluster.as_deref() == Some(alias)
+        });
         serving.map(|(instance, _)| instance.to_owned()).collect()
     }
 }

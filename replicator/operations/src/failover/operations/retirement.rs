@@ -112,7 +112,7 @@ impl FailoverOperations {
             }
         }
         for pair in &pairs {
-            done.notes.extend(self.pass_gateway_on(pair, successor, how).await?);
+            done.notes.extend(self.note_on_gateway(pair));
             if !how.dry_run {
                 control.note_retired(&pair.outward).await?;
                 for flow in &pair.configured {
@@ -214,41 +214,16 @@ impl FailoverOperations {
         Ok(Some((new.id(), Edit::Create(settings_of(&model, &new)))))
     }
 
-    /// Gives the standby flows of the remaining cluster the term and the ids that the gateway's clients have seen.
-    async fn pass_gateway_on(
-        &self,
-        Pair { outward, .. }: &Pair,
-        successor: Option<&str>,
-        how: &How,
-    ) -> Result<Option<String>, ControlError> {
-        let (control, board) = (&self.context.control, self.context.control.gateway_board(outward));
-        let directive = board.directive().map_err(|damaged| ControlError::Conflict(damaged.to_string()))?;
-        let Some(directive) = directive.filter(|directive| directive.cluster == outward.source) else {
-            return Ok(None);
-        };
-        let flows = control.flows().into_values().map(|desired| desired.flow);
-        let standbys = flows
-            .filter(|flow| flow.standby && flow.source == outward.source && flow.target != outward.target);
-        let standbys = Vec::from_iter(standbys);
-        for flow in standbys.iter().filter(|_| !how.dry_run) {
-            if control.gateway_board(flow).directive().is_ok_and(|own| own.is_none()) {
-                control
-                    .write_gateway_records((&flow.source, flow), board.legacy(&directive), Vec::new())
-                    .await?;
-            }
-        }
-        Ok(Some(match standbys.is_empty() && successor.is_none() {
-            true => format!(
-                "the gateway keeps serving {} until it is restarted. Before that, connect its clients directly, or add a standby flow and \
-                 retire {} again",
-                outward.source, outward.target
-            ),
-            false => {
-                "add the new standby's brokers to gateway.broker_ids, and restart the gateway's instances one by one with the new file; their \
-                 clients keep running"
-                    .to_owned()
-            }
-        }))
+    /// What to do with a gateway that serves the remaining cluster. Its instances take their term and ids along to the next pair.
+    fn note_on_gateway(&self, Pair { outward, .. }: &Pair) -> Option<String> {
+        let directive = self.context.control.gateway_board(outward).directive().ok()??;
+        (directive.cluster == outward.source).then(|| {
+            format!(
+                "the gateway keeps serving {}. Once that cluster has a new standby, restart the gateway's instances one by one with the \
+                 new file; their clients keep running. To do without a standby, connect them directly",
+                outward.source
+            )
+        })
     }
 
     async fn traces_of(&self, pair: &Pair, successor: Option<&str>) -> Result<Traces, ControlError> {

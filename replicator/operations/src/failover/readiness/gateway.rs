@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strait_client::Cluster;
 use strait_failover::readiness::facts::{GatewayFacts, Known};
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::acls::logins;
 use super::clusters::Clusters;
@@ -18,7 +18,7 @@ pub(super) async fn look(
     flow: &Flow,
 ) -> Option<Known<GatewayFacts>> {
     let outdated = context.control.instances_of_retired_pairs(&flow.source);
-    if flow.standby && !outdated.is_empty() {
+    if flow.offsets == Offsets::Same && !outdated.is_empty() {
         let instances = outdated.join(", ");
         return Some(Err(format!(
             "these gateway instances still run for a retired cluster, and would not follow a move: {instances}"
