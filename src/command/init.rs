@@ -5,25 +5,16 @@ mod prompt;
 // What is asked, and which answers are valid.
 mod questions;
 
-use std::collections::BTreeSet;
-use std::fs::OpenOptions;
-use std::io::Write;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use strait_client::{ClientConfig, Cluster};
 use strait_replicator::check::CheckOptions;
-use strait_replicator::config::{Configuration, Gateway};
-use tokio::time::timeout;
+use strait_replicator::config::Gateway;
 
 use super::check::check_and_print;
-use super::kafka::{Output, run_async};
+use super::kafka::Output;
 use crate::{Cause, Failure, import, load, output, private_file};
-
-/// The check that follows explains why a cluster does not answer.
-const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 #[command(
@@ -83,12 +74,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // The file is written first, so that a failed check does not cost the answers.
     output::tell(&format!("wrote {}; checking it", file.display()));
     let options = CheckOptions { skips_failover: arguments.no_failover, ..CheckOptions::default() };
-    let checked = load::configuration(file).and_then(|mut configuration| {
-        if gateway.is_some() {
-            add_brokers(file, &mut configuration)?;
-        }
-        check_and_print(&configuration, &options, Output::Table)
-    });
+    let checked = load::configuration(file)
+        .and_then(|configuration| check_and_print(&configuration, &options, Output::Table));
     output::tell(&match checked {
         Ok(()) => format!("Start the copy with `strait replicate --config {}`.", file.display()),
         Err(_) => format!("Fix the problems, then run `strait check {}`.", file.display()),
@@ -100,35 +87,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         ));
     }
     checked
-}
-
-/// Gives the gateway a port for each broker that the clusters have now. If one does not answer, the default ids stay.
-fn add_brokers(file: &Path, configuration: &mut Configuration) -> Result<(), Failure> {
-    let mut listed = Vec::new();
-    run_async(async {
-        for cluster in configuration.clusters.values() {
-            listed.push(broker_ids(cluster.client_config()).await);
-        }
-        Ok(())
-    })?;
-    let (Some(listed), mut changed) = (listed.into_iter().collect::<Option<Vec<_>>>(), configuration.clone())
-    else {
-        return Ok(());
-    };
-    let ids = Vec::from_iter(BTreeSet::from_iter(listed.concat()).iter().map(i32::to_string)).join(",");
-    changed.gateway.get_or_insert_default().broker_ids.clone_from(&ids);
-    // The check names the brokers whose ids are too large for a port.
-    if changed.validate().is_empty() {
-        let line = format!("broker_ids = '{ids}' # Add the id of each new broker.\n");
-        OpenOptions::new().append(true).open(file)?.write_all(line.as_bytes())?;
-        *configuration = changed;
-    }
-    Ok(())
-}
-
-async fn broker_ids(config: ClientConfig) -> Option<Vec<i32>> {
-    let cluster = timeout(ANSWER_LIMIT, Cluster::connect(config)).await.ok()?.ok()?;
-    Some(cluster.metadata().await.brokers.keys().copied().collect())
 }
 
 fn tables(arguments: &Arguments) -> Result<Value, Failure> {

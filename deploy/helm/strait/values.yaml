@@ -96,7 +96,7 @@ gateway:
   # With {id}, as in "b{id}.kafka.example", all brokers share `port`. That needs [gateway.tls] and a wildcard DNS name.
   advertisedHost: ""
   port: 9092
-  # Without {id}, the broker with each of these ids gets port + 1 + id. List the ids of both clusters, such as "1-3,101-103".
+  # Without {id}, clients see the brokers under these ids, each at port + 1 + id. The larger cluster needs one for each broker.
   brokerIds: "0-15"
   # How long a stopping pod still accepts connections. The load balancer must notice the stop within this time.
   shutdownDelaySeconds: 10

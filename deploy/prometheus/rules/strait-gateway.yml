@@ -63,7 +63,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Brokers have no port at the gateways of {{ $labels.flow }}'
-          description: 'The ids of {{ $value }} brokers are outside broker_ids. Clients cannot use the partitions and groups of these brokers.'
+          description: 'The gateway has no id in broker_ids left for {{ $value }} brokers. Clients cannot use the partitions and groups of these brokers.'
           runbook_url: docs/runbooks/alerts.md#straitgatewaybrokerswithoutport
           dashboard_url: '/d/strait-gateway'
       - alert: StraitGatewayRefusesConnections

@@ -1,4 +1,4 @@
-//! The addresses that clients get for brokers. One depends only on the broker's id, so it is the same at every instance and in every term.
+//! The addresses that clients get for brokers. One depends only on the id that they see, so it is the same at every instance and in every term.
 
 use std::collections::BTreeSet;
 
@@ -46,6 +46,22 @@ impl Addresses {
         }
     }
 
+    /// The ids that have an address, from the lowest on.
+    pub(crate) fn ids(&self) -> Box<dyn Iterator<Item = i32> + '_> {
+        match &self.0 {
+            Mode::Names { .. } => Box::new(0..=i32::MAX),
+            Mode::Ports { ids, .. } => Box::new(ids.iter().map(|id| i32::from(*id))),
+        }
+    }
+
+    /// The same as a short text, such as `1-3,7-7`.
+    pub fn id_ranges(&self) -> String {
+        let Mode::Ports { .. } = &self.0 else { return "all".to_owned() };
+        let ids = Vec::from_iter(self.ids());
+        let ranges = ids.chunk_by(|one, next| one + 1 == *next);
+        Vec::from_iter(ranges.map(|range| format!("{}-{}", range[0], range[range.len() - 1]))).join(",")
+    }
+
     /// The ports to listen on beside the bootstrap port, each with its broker.
     pub fn ports_above(&self, bootstrap_port: u16) -> Vec<(u16, i32)> {
         let Mode::Ports { ids, .. } = &self.0 else { return Vec::new() };
@@ -85,5 +101,6 @@ mod tests {
             [Some(9093), None, Some(9100), None]
         );
         assert_eq!(ports.ports_above(19_092), [(19_093, 0), (19_100, 7)]);
+        assert_eq!(Addresses::new("kafka.example", 9092, [1, 2, 3, 7].into()).id_ranges(), "1-3,7-7");
     }
 }

@@ -9,6 +9,8 @@ mod addresses;
 mod agreement;
 // The APIs that the gateway offers.
 mod apis;
+// The ids that clients see for brokers.
+mod broker_ids;
 // What may pass at one moment.
 mod gate;
 // Follows a client's SASL exchange.
@@ -29,6 +31,7 @@ mod translate;
 pub use addresses::Addresses;
 pub use agreement::{Agreement, Renewal};
 pub use apis::Need;
+pub use broker_ids::{BrokerIds, Numbering};
 pub use gate::{Acknowledgement, Gate, Now, Pass};
 pub use request::{Incoming, Violation};
 pub use route::Route;

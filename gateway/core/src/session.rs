@@ -8,7 +8,7 @@ use strait_failover::gateways::{Offer, Used};
 use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
 
-use crate::addresses::Addresses;
+use crate::broker_ids::BrokerIds;
 use crate::login::Login;
 use crate::request::{Incoming, Violation};
 use crate::route::Route;
@@ -29,7 +29,7 @@ const SEQUENCES_MS: i64 = 300_000;
 /// What a session needs to know when it begins.
 #[derive(Clone, Debug)]
 pub struct SessionSettings {
-    pub addresses: Arc<Addresses>,
+    pub brokers: Arc<BrokerIds>,
     pub route: Arc<Route>,
     /// What both clusters support, as far as that is known.
     pub offer: Option<Arc<Offer>>,
@@ -86,7 +86,7 @@ pub(crate) type ProducerPlace = (i64, Arc<str>, Uuid, i32);
 
 /// The state of one connection.
 pub struct Session {
-    pub(crate) addresses: Arc<Addresses>,
+    pub(crate) brokers: Arc<BrokerIds>,
     pub(crate) route: Arc<Route>,
     pub(crate) offer: Option<Arc<Offer>>,
     pub(crate) login: Login,
@@ -120,8 +120,8 @@ impl Noted {
 }
 
 impl SessionSettings {
-    pub fn new(addresses: Arc<Addresses>, route: Arc<Route>) -> Self {
-        Self { addresses, route, offer: None, has_sasl: false }
+    pub fn new(brokers: Arc<BrokerIds>, route: Arc<Route>) -> Self {
+        Self { brokers, route, offer: None, has_sasl: false }
     }
 }
 
@@ -143,9 +143,9 @@ impl Expected {
 }
 
 impl Session {
-    pub fn new(SessionSettings { addresses, route, offer, has_sasl }: SessionSettings) -> Self {
+    pub fn new(SessionSettings { brokers, route, offer, has_sasl }: SessionSettings) -> Self {
         Self {
-            addresses,
+            brokers,
             route,
             offer,
             login: Login::new(has_sasl),

@@ -1,17 +1,18 @@
 //! The brokers of one cluster, and what they support. Connections are routed by this list and never by what a client says.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_client::{ClientConfig, ClientError, Cluster};
 use strait_failover::gateways::Offer;
-use strait_gateway_core::{Addresses, EarlyBatch};
+use strait_gateway_core::{Addresses, BrokerIds, EarlyBatch, Numbering};
 use strait_wire::codec::Message;
 use strait_wire::message::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
+use tracing::warn;
 
 use crate::instance::lock;
 
@@ -24,7 +25,10 @@ const SEARCH_LIMIT: Duration = Duration::from_millis(500);
 pub(crate) struct Brokers {
     pub(crate) alias: String,
     pub(crate) config: ClientConfig,
-    /// By id. Empty until the cluster has answered.
+    /// The ids that clients see.
+    pub(crate) shown: Arc<BrokerIds>,
+    known: Mutex<Known>,
+    /// By the id that clients see. Empty until the cluster has answered, and the instance knows where clients work.
     addresses: watch::Sender<BTreeMap<i32, String>>,
     /// The connections with Strait's own login.
     cluster: Mutex<Option<Cluster>>,
@@ -32,56 +36,96 @@ pub(crate) struct Brokers {
     searched_at: tokio::sync::Mutex<Option<Instant>>,
 }
 
+/// What the cluster has last said.
+#[derive(Default)]
+struct Known {
+    /// The addresses of its brokers, by their own ids.
+    listed: BTreeMap<i32, String>,
+    /// The numbering in its state topic. Instances may overwrite each other's, but all continue from the last one.
+    stored: Option<Numbering>,
+    /// The brokers that the last numbering has left without an id.
+    without_port: Vec<i32>,
+}
+
 impl Brokers {
-    pub(crate) fn new(alias: String, config: ClientConfig) -> Self {
+    pub(crate) fn new(alias: String, config: ClientConfig, addresses: &Arc<Addresses>) -> Self {
         Self {
             alias,
             config,
+            shown: Arc::new(BrokerIds::new(Arc::clone(addresses))),
+            known: Mutex::default(),
             addresses: watch::Sender::default(),
             cluster: Mutex::default(),
             searched_at: None.into(),
         }
     }
 
+    /// The ids that the brokers have at their cluster.
     pub(crate) fn ids(&self) -> Vec<i32> {
-        self.addresses.borrow().keys().copied().collect()
+        lock(&self.known).listed.keys().copied().collect()
     }
 
-    /// The brokers that clients cannot reach, because the gateway has no port for their ids.
-    pub(crate) fn ids_without_port(&self, addresses: &Addresses) -> Vec<i32> {
-        self.ids().into_iter().filter(|id| addresses.of(*id).is_none()).collect()
+    /// Those of the brokers that clients cannot reach, because the gateway has too few ports.
+    pub(crate) fn ids_without_port(&self) -> Vec<i32> {
+        lock(&self.known).without_port.clone()
+    }
+
+    pub(crate) fn on_stored(&self, numbering: Option<Numbering>) {
+        lock(&self.known).stored = numbering;
+    }
+
+    /// Gives each listed broker an id for clients, if possible one of the `preferred`.
+    pub(crate) fn number(&self, preferred: &BTreeSet<i32>) {
+        let mut known = lock(&self.known);
+        let listed = known.listed.keys().copied().collect();
+        self.shown.renumber(
+            known.stored.clone().unwrap_or_else(|| self.shown.numbering()),
+            &listed,
+            preferred,
+        );
+        let numbering = self.shown.numbering();
+        let without_port = Vec::from_iter(listed.into_iter().filter(|id| !numbering.contains_key(id)));
+        if known.without_port != without_port && !without_port.is_empty() {
+            warn!(
+                cluster = self.alias,
+                brokers = ?without_port,
+                "the cluster has more brokers than gateway.broker_ids has ids, so clients cannot use the partitions of these"
+            );
+        }
+        known.without_port = without_port;
+        let found = BTreeMap::from_iter(
+            numbering.iter().filter_map(|(real, id)| Some((*id, known.listed.get(real)?.clone()))),
+        );
+        self.addresses.send_if_modified(|before| std::mem::replace(before, found.clone()) != found);
     }
 
     /// The address of the `wanted` broker. For a bootstrap connection, or for an id that the cluster lacks, each `turn` gives another
-    /// broker. Also returns whether that is a stand-in for the wanted one.
-    pub(crate) fn choose(&self, wanted: Option<i32>, turn: usize) -> Option<(String, bool)> {
+    /// broker.
+    pub(crate) fn choose(&self, wanted: Option<i32>, turn: usize) -> Option<String> {
         let addresses = self.addresses.borrow();
-        match wanted.and_then(|id| addresses.get(&id)) {
-            Some(address) => Some((address.clone(), false)),
-            None => {
-                Some((addresses.values().nth(turn.checked_rem(addresses.len())?)?.clone(), wanted.is_some()))
-            }
-        }
+        let any = || addresses.values().nth(turn.checked_rem(addresses.len())?);
+        wanted.and_then(|id| addresses.get(&id)).or_else(any).cloned()
     }
 
-    /// Completes when the cluster has this broker.
-    pub(crate) async fn appeared(&self, id: i32) {
-        drop(self.addresses.subscribe().wait_for(|addresses| addresses.contains_key(&id)).await);
+    /// Completes when this id stands for a broker at another address.
+    pub(crate) async fn is_elsewhere(&self, id: i32, address: &str) {
+        let mut addresses = self.addresses.subscribe();
+        drop(addresses.wait_for(|all| all.get(&id).is_some_and(|now| now != address)).await);
     }
 
     /// Lists the brokers again.
     pub(crate) async fn refresh(&self, cluster: &Cluster) -> Result<(), ClientError> {
         *lock(&self.cluster) = Some(cluster.clone());
         let metadata = cluster.refresh(Some(&[])).await?;
-        let found =
-            BTreeMap::from_iter(metadata.brokers.values().map(|broker| (broker.id, broker.address())));
-        self.addresses
-            .send_if_modified(|known| !found.is_empty() && std::mem::replace(known, found.clone()) != found);
+        if !metadata.brokers.is_empty() {
+            lock(&self.known).listed =
+                metadata.brokers.values().map(|broker| (broker.id, broker.address())).collect();
+        }
         Ok(())
     }
 
-    /// Lists the brokers again if this one is not among them, because a client can learn of a new broker before the gateway does. All
-    /// connections that wait for their turn share one request.
+    /// Lists the brokers of the active cluster again if none has this id, because a client can learn of a new broker from another
+    /// instance. All connections that wait for their turn share one request.
     pub(crate) async fn look_for(&self, id: i32) {
         let (wanted_at, cluster) = (Instant::now(), lock(&self.cluster).clone());
         let Some(cluster) = cluster.filter(|_| !self.addresses.borrow().contains_key(&id)) else { return };
@@ -91,6 +135,7 @@ impl Brokers {
                 *searched_at = Some(Instant::now());
                 // A stand-in serves the client until the next listing succeeds.
                 drop(self.refresh(&cluster).await);
+                self.number(&BTreeSet::new());
             }
         };
         drop(timeout(SEARCH_LIMIT, search).await);

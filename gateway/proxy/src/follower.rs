@@ -8,7 +8,7 @@ use strait_client::{ClientConfig, ClientError, Cluster};
 use strait_failover::gateways::{Order, Records, is_owner, owner_of};
 use strait_failover::placement::Placement;
 use strait_failover::placement::earlier::Stored;
-use strait_gateway_core::Renewal;
+use strait_gateway_core::{Numbering, Renewal};
 use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::clock::unix_ms;
@@ -30,6 +30,10 @@ const LISTING_LIMIT: Duration = Duration::from_secs(2);
 const OFFER_INTERVAL: Duration = Duration::from_secs(60);
 const LAST_WRITE_LIMIT: Duration = Duration::from_secs(2);
 
+/// Stands for a pair in the owner of a cluster's broker ids, which outlast its pairs. Each set of ports has a record of its own, so that
+/// instances with different files do not overwrite each other for ever.
+const BROKERS: &str = "brokers";
+
 /// Counts the presences that the process has written to either cluster.
 static RENEWALS: AtomicU64 = AtomicU64::new(0);
 
@@ -46,6 +50,8 @@ pub(crate) struct Follower<'a> {
     offer_read_at: Option<Instant>,
     /// The ids of the brokers at the last listing.
     listed: Vec<i32>,
+    /// The broker ids that the state topic has for this instance's ports.
+    stored_numbering: Option<Numbering>,
     has_taken_over_usage: bool,
 }
 
@@ -62,6 +68,7 @@ impl<'a> Follower<'a> {
             renewed: None,
             offer_read_at: None,
             listed: Vec::new(),
+            stored_numbering: None,
             has_taken_over_usage: false,
         }
     }
@@ -86,6 +93,7 @@ impl<'a> Follower<'a> {
             } else if error.is_none() && failure.end() {
                 info!(cluster, "the gateway can use the state topic of this cluster again");
             }
+            instance.number_brokers();
             // This also closes the gate once the lease has expired.
             let is_switching = instance.traffic.update(|agreement, _| agreement.is_switching());
             sleep(if is_switching && error.is_none() { SWITCH_INTERVAL } else { POLL_INTERVAL }).await;
@@ -104,6 +112,7 @@ impl<'a> Follower<'a> {
         {
             // A renewal matters more, and the list stays as it was.
             drop(timeout(LISTING_LIMIT, self.list(&cluster)).await);
+            self.instance.number_brokers();
             let (began, began_at) = (Instant::now(), traffic.now());
             self.write(&topic, confirmed, false).await?;
             self.read(&cluster, &topic).await?;
@@ -145,6 +154,16 @@ impl<'a> Follower<'a> {
             }
         }
         let records = by_owner.remove(owner_of(&self.pair_id).as_str()).unwrap_or_default();
+        let numberings = by_owner.remove(owner_of(BROKERS).as_str()).unwrap_or_default();
+        let numberings = BTreeMap::from_iter(
+            numberings
+                .into_iter()
+                .filter_map(|(ports, text)| Some((ports, serde_json::from_str(text).ok()?))),
+        );
+        self.stored_numbering = numberings.get(&self.instance.addresses.id_ranges()).cloned();
+        // After a change of the ports, brokers keep their ids as far as possible.
+        self.instance.clusters[self.side]
+            .on_stored(self.stored_numbering.clone().or_else(|| numberings.into_values().next()));
         let active = match self
             .view
             .state
@@ -182,13 +201,6 @@ impl<'a> Follower<'a> {
         brokers.refresh(cluster).await?;
         if std::mem::replace(&mut self.listed, brokers.ids()) != self.listed {
             self.offer_read_at = None;
-            for broker in brokers.ids_without_port(&instance.addresses) {
-                warn!(
-                    cluster = brokers.alias,
-                    broker,
-                    "this broker's id is not in gateway.broker_ids, so clients cannot use its partitions"
-                );
-            }
         }
         if let Some((route, _)) =
             instance.traffic.current_route().filter(|(route, _)| route.cluster() == brokers.alias)
@@ -233,16 +245,23 @@ impl<'a> Follower<'a> {
         (presence.address, presence.connections, presence.clients) =
             (instance.address.clone(), instance.counters.connections(), instance.counters.busiest_clients());
         for brokers in &instance.clusters {
-            let ids = brokers.ids_without_port(&instance.addresses);
+            let ids = brokers.ids_without_port();
             presence.brokers_without_port.extend((!ids.is_empty()).then(|| (brokers.alias.clone(), ids)));
         }
         written.push(presence.record(&instance.name));
         let key = |name| Key::Setting { flow: owner_of(&self.pair_id), name };
-        let record = |(name, value)| {
-            (key(name), Value::Setting(Setting { value, at_ms: presence.at_ms, ..Setting::default() }))
+        let record = |key: Key, value: String| {
+            (key, Value::Setting(Setting { value, at_ms: presence.at_ms, ..Setting::default() }))
         };
         let removed = Vec::from_iter(gone.iter().flat_map(|instance| Records::names_of(instance)).map(key));
-        topic.write_and_remove(&Vec::from_iter(written.into_iter().map(record)), &removed).await
+        let numbering = Some(instance.clusters[side].shown.numbering())
+            .filter(|now| !now.is_empty() && self.stored_numbering.as_ref() != Some(now))
+            .and_then(|now| serde_json::to_string(&now).ok())
+            .map(|text| {
+                record(Key::Setting { flow: owner_of(BROKERS), name: instance.addresses.id_ranges() }, text)
+            });
+        let written = written.into_iter().map(|(name, text)| record(key(name), text));
+        topic.write_and_remove(&Vec::from_iter(numbering.into_iter().chain(written)), &removed).await
     }
 
     /// Says that the instance has no clients any more, so that no move waits for it.

@@ -1,5 +1,6 @@
 //! What the connections and the two followers of one instance share.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -85,6 +86,17 @@ impl Memory {
 impl Instance {
     pub(crate) fn brokers_of(&self, route: &Route) -> &Brokers {
         &self.clusters[usize::from(self.clusters[1].alias == route.cluster())]
+    }
+
+    /// Gives the brokers of both clusters their ids, once it is known which ones clients see first.
+    pub(crate) fn number_brokers(&self) {
+        let Some((route, _)) = self.traffic.current_route() else { return };
+        let active = self.brokers_of(&route);
+        active.number(&BTreeSet::new());
+        let known_to_clients = active.shown.numbering().into_values().collect();
+        for standby in self.clusters.iter().filter(|other| other.alias != active.alias) {
+            standby.number(&known_to_clients);
+        }
     }
 }
 

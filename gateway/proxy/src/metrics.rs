@@ -1,6 +1,6 @@
 //! What an instance counts, and how Prometheus sees it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -194,12 +194,12 @@ pub(crate) fn collect(instance: &Instance, (flow, max_connections): (&str, usize
         }
     }
     if instance.clusters.iter().any(|brokers| !brokers.ids().is_empty()) {
-        let ids = instance.clusters.iter().flat_map(|brokers| brokers.ids_without_port(&instance.addresses));
+        let count: usize = instance.clusters.iter().map(|brokers| brokers.ids_without_port().len()).sum();
         add(
             "strait_gateway_brokers_without_port",
-            "Broker ids of either cluster that are not in gateway.broker_ids.",
+            "Brokers of either cluster for which gateway.broker_ids has no id left.",
             None,
-            BTreeSet::from_iter(ids).len() as f64,
+            count as f64,
         );
     }
     for (name, memory) in [("requests", &instance.memory.requests), ("responses", &instance.memory.responses)]

@@ -161,11 +161,12 @@ fn instance_of(
     let may_read = move |topic: &str| readable.iter().any(|pattern| pattern.is_match(topic).unwrap_or(false));
     let name = unique_name(settings)
         .map_err(|error| wrong(format!("failed to choose a name for this instance: {error}")))?;
+    let addresses = Arc::new(Addresses::new(host, port, ids));
     Ok(Instance {
         address: format!("{host}:{port}"),
-        addresses: Arc::new(Addresses::new(host, port, ids)),
         clusters: [(&flow.source, source), (&flow.target, target)]
-            .map(|(alias, cluster)| Brokers::new(alias.clone(), cluster.client_config())),
+            .map(|(alias, cluster)| Brokers::new(alias.clone(), cluster.client_config(), &addresses)),
+        addresses,
         has_sasl: source.sasl.is_some(),
         memory: Memory::new(settings.largest_request(), settings.memory_bytes),
         usage: Default::default(),

@@ -2,6 +2,8 @@
 
 // Frames with random damage.
 mod fuzz;
+// The cluster that clients see.
+mod shown;
 
 use strait_failover::gateways::{Arrival, CarriedTransaction, Directive, LastBatch, Term};
 use strait_wire::batch::{BatchBuilder, BatchHeader, ClosedBatch, Compression, Stamp};
@@ -36,6 +38,7 @@ use strait_wire::message::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthe
 use strait_wire::message::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
 use super::*;
+use crate::addresses::Addresses;
 
 const TERM: Term = Term::new(2);
 const SHOWN_ID: Uuid = Uuid([1; 16]);
@@ -62,9 +65,10 @@ fn session() -> Session {
     arrival.seats.insert("billing".to_owned(), seats);
     let mut directive = Directive::first("west".to_owned(), Some("shown-cluster".to_owned()));
     directive.term = TERM;
-    let addresses = Addresses::new("gateway", 9092, [1, 2].into());
+    let brokers = BrokerIds::new(Arc::new(Addresses::new("gateway", 9092, [1, 2].into())));
+    brokers.renumber([].into(), &[1, 2, 3].into(), &[].into());
     Session::new(SessionSettings::new(
-        Arc::new(addresses),
+        Arc::new(brokers),
         Arc::new(Route::new(&directive, arrival, |_| false)),
     ))
 }

@@ -11,7 +11,6 @@ use strait_wire::message::fetch::{FetchRequest, FetchResponse, PartitionData};
 use strait_wire::message::list_offsets::ListOffsetsRequest;
 use strait_wire::message::offset_for_leader_epoch::OffsetForLeaderEpochRequest;
 
-use super::cluster::show_address;
 use super::{Call, Outcome, forward};
 use crate::request::Incoming;
 use crate::session::{Action, Expected, Session};
@@ -78,9 +77,11 @@ fn show(response: &mut FetchResponse, session: &mut Session) {
             show_error(session, &mut partition.error_code);
             route.show_epoch(&mut partition.diverging_epoch.epoch);
             route.show_epoch(&mut partition.current_leader.leader_epoch);
-            if session.addresses.of(partition.preferred_read_replica).is_none() {
-                partition.preferred_read_replica = -1;
-            }
+            partition.preferred_read_replica = Some(partition.preferred_read_replica)
+                .filter(|replica| *replica >= 0 && session.brokers.has_address(*replica))
+                .unwrap_or(-1);
+            session.brokers.show(&mut partition.preferred_read_replica);
+            session.brokers.show(&mut partition.current_leader.leader_id);
             if let Some(ErrorCode(error_code)) = withheld {
                 let partition_index = partition.partition_index;
                 *partition = PartitionData {
@@ -95,7 +96,7 @@ fn show(response: &mut FetchResponse, session: &mut Session) {
     }
     response
         .node_endpoints
-        .retain_mut(|node| show_address(session, node.node_id, &mut node.host, &mut node.port));
+        .retain_mut(|node| session.brokers.show_address(&mut node.node_id, &mut node.host, &mut node.port));
 }
 
 /// Changes the leader epoch in the header of each batch. The response lets go of its slices of `frame` for that time, so that the frame

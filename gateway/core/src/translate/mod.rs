@@ -1,6 +1,8 @@
 //! Translates requests and responses. Each function changes a request, and returns what to do with its response.
 
-// Brokers, topics and configs.
+// Configs, and changes of topics and replicas.
+mod administration;
+// Where brokers and partitions are.
 mod cluster;
 // Reading records, and the leader epochs that guard it.
 mod fetch;
@@ -32,10 +34,17 @@ pub(crate) fn request(incoming: &Incoming, session: &mut Session) -> Outcome {
         ApiKey::METADATA => cluster::metadata,
         ApiKey::FIND_COORDINATOR => cluster::find_coordinator,
         ApiKey::DESCRIBE_CLUSTER => cluster::describe_cluster,
-        ApiKey::DESCRIBE_CONFIGS => cluster::describe_configs,
         ApiKey::DESCRIBE_QUORUM => cluster::describe_quorum,
         ApiKey::DESCRIBE_TOPIC_PARTITIONS => cluster::describe_topic_partitions,
-        ApiKey::DELETE_TOPICS => cluster::delete_topics,
+        ApiKey::DESCRIBE_CONFIGS => administration::describe_configs,
+        ApiKey::ALTER_CONFIGS => administration::alter_configs,
+        ApiKey::INCREMENTAL_ALTER_CONFIGS => administration::incremental_alter_configs,
+        ApiKey::CREATE_TOPICS => administration::create_topics,
+        ApiKey::CREATE_PARTITIONS => administration::create_partitions,
+        ApiKey::DELETE_TOPICS => administration::delete_topics,
+        ApiKey::ALTER_PARTITION_REASSIGNMENTS => administration::alter_reassignments,
+        ApiKey::LIST_PARTITION_REASSIGNMENTS => administration::list_reassignments,
+        ApiKey::UNREGISTER_BROKER => administration::unregister_broker,
         ApiKey::PRODUCE => produce::produce,
         ApiKey::FETCH => fetch::fetch,
         ApiKey::LIST_OFFSETS => fetch::list_offsets,

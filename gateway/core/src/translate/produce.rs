@@ -20,7 +20,6 @@ use strait_wire::message::produce::{
     TopicProduceResponse,
 };
 
-use super::cluster::show_address;
 use super::transactions::Standing;
 use super::{Call, Outcome};
 use crate::refusal::{Refusable, refused_partition};
@@ -251,12 +250,12 @@ fn show(response: &mut ProduceResponse, mut transactional_id: Option<String>, se
             }
         }
         session.route.show_topic_id(&mut topic.topic_id);
-        topic
-            .partition_responses
-            .iter_mut()
-            .for_each(|partition| session.route.show_epoch(&mut partition.current_leader.leader_epoch));
+        for partition in &mut topic.partition_responses {
+            session.route.show_epoch(&mut partition.current_leader.leader_epoch);
+            session.brokers.show(&mut partition.current_leader.leader_id);
+        }
     }
     response
         .node_endpoints
-        .retain_mut(|node| show_address(session, node.node_id, &mut node.host, &mut node.port));
+        .retain_mut(|node| session.brokers.show_address(&mut node.node_id, &mut node.host, &mut node.port));
 }

@@ -30,8 +30,8 @@ pub(super) type ToBroker = WriteHalf<BoxedStream>;
 pub(super) struct Greeted<'a> {
     pub(super) link: Link<'a>,
     pub(super) broker: (FromBroker, ToBroker),
-    /// The cluster lacks the broker that the client has asked for.
-    pub(super) is_stand_in: bool,
+    /// That broker's address. Another one stands in for a broker that the cluster lacks.
+    pub(super) address: String,
     /// The client's first request, unless it has been answered.
     pub(super) first: Option<Frame>,
 }
@@ -100,7 +100,7 @@ async fn attempt<'a>(
     certified: Option<&CertifiedClient>,
 ) -> Result<Connected<'a>, Closed> {
     let (instance, brokers) = (accepted.instance, accepted.instance.brokers_of(&route.0));
-    let mut settings = SessionSettings::new(Arc::clone(&instance.addresses), Arc::clone(&route.0));
+    let mut settings = SessionSettings::new(Arc::clone(&brokers.shown), Arc::clone(&route.0));
     (settings.offer, settings.has_sasl) = (lock(&instance.usage).offer(), instance.has_sasl);
     let mut session = Session::new(settings);
     let incoming = session.read(first.bytes.clone())?;
@@ -108,7 +108,7 @@ async fn attempt<'a>(
     if let Some(broker) = accepted.broker {
         brokers.look_for(broker).await;
     }
-    let (address, is_stand_in) = brokers
+    let address = brokers
         .choose(accepted.broker, turn)
         .ok_or_else(|| Closed::new(Reason::Broker, format!("{} has not answered yet", brokers.alias)))?;
     let stream =
@@ -134,5 +134,5 @@ async fn attempt<'a>(
             _ => None,
         };
     let link = Link { instance, route, session: Mutex::new(session) };
-    Ok((Greeted { link, broker: (frames, writer), is_stand_in, first: None }, response))
+    Ok((Greeted { link, broker: (frames, writer), address, first: None }, response))
 }

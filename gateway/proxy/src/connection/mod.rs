@@ -183,7 +183,7 @@ impl Accepted<'_> {
             greeted = greeting::greet(self, client) => greeted,
             () = drain.as_mut() => return Closed::BY_CLIENT,
         };
-        let Greeted { link, broker: (from_broker, to_broker), is_stand_in, first } = match greeted {
+        let Greeted { link, broker: (from_broker, to_broker), address, first } = match greeted {
             Ok(greeted) => greeted,
             Err(closed) => return closed,
         };
@@ -191,7 +191,7 @@ impl Accepted<'_> {
         let stop = pin!(async {
             tokio::select! {
                 () = drain => {}
-                () = self.instance.brokers_of(&link.route.0).appeared(self.broker.unwrap_or(-1)), if is_stand_in => {}
+                () = self.instance.brokers_of(&link.route.0).is_elsewhere(self.broker.unwrap_or(-1), &address) => {}
             }
         });
         let (owing, owed) = mpsc::channel(MOST_IN_FLIGHT);

@@ -30,7 +30,7 @@ pub struct Presence {
     pub reaches: BTreeSet<String>,
     /// The bootstrap address that it advertises.
     pub address: String,
-    /// By cluster: the ids of the brokers for which it has no port.
+    /// By cluster: the ids of the brokers for which it has no port left.
     pub brokers_without_port: BTreeMap<String, Vec<i32>>,
     pub connections: usize,
     /// The client ids with the most connections, and their numbers.

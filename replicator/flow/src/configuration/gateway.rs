@@ -33,8 +33,8 @@ keys! {
             advertised_host: String = String::new(), allowed: "a host; empty: that of `listen`", example: "\"b{id}.kafka.example\"";
             /// Port at which clients reach `listen`, such as that of a load balancer.
             advertised_port: Option<u16> = None, range: 1..=65_535, example: "9092";
-            /// Ids of the brokers of both clusters that get a port. Clients are not told of other brokers.
-            broker_ids: String = "0-15".to_owned(), allowed: BROKER_IDS, example: "\"1-3,101-103\"";
+            /// Ids that clients see for brokers, each with a port. There must be one for each broker of the larger cluster, whatever its own id is.
+            broker_ids: String = "0-15".to_owned(), allowed: BROKER_IDS, example: "\"0-63\"";
             /// Address for health checks and metrics. The other keys of `[http]` apply to it too.
             http_listen: String = "127.0.0.1:8082".to_owned(), allowed: "host:port", example: "\"0.0.0.0:8082\"";
             /// Time from SIGTERM until the gateway stops accepting connections. It lets a load balancer notice that it is not ready.

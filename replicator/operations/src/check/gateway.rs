@@ -36,7 +36,7 @@ pub(super) async fn check<'a>(
                 findings.extend(acls_with_hosts(alias, connected).await);
             }
             None => {
-                let what = "whether the brokers' ids and the ACLs suit the gateway";
+                let what = "whether the number of brokers and the ACLs suit the gateway";
                 findings.push(Finding::untested(alias, CHECK, what, &format!("{alias} did not answer")));
             }
         }
@@ -115,14 +115,14 @@ fn of_security(gateway: &Gateway, alias: &str, cluster: &Cluster) -> Vec<Finding
 fn brokers_without_port(gateway: &Gateway, alias: &str, brokers: &BTreeSet<i32>) -> Option<Finding> {
     // With a name for each broker, they all share one port.
     let ids = gateway.ids_with_ports().filter(|_| !gateway.advertised_host.contains("{id}"))?;
-    let left_out = brokers.iter().filter(|id| !u16::try_from(**id).is_ok_and(|id| ids.contains(&id)));
-    let left_out = Vec::from_iter(left_out.map(i32::to_string));
     let found = format!(
-        "the gateway has no port for these brokers, so its clients cannot use their partitions: {}",
-        some_of(&Vec::from_iter(left_out.iter().map(String::as_str)))
+        "the cluster has {} brokers, but the gateway has ports for only {}, so its clients cannot use all partitions",
+        brokers.len(),
+        ids.len()
     );
-    let fix = format!("Add their ids to gateway.broker_ids, which is \"{}\".", gateway.broker_ids);
-    (!left_out.is_empty()).then(|| Finding::new(Level::Failure, alias, CHECK, found).with_fix(fix))
+    let fix =
+        format!("Add ids to gateway.broker_ids, which is \"{}\". Any numbers will do.", gateway.broker_ids);
+    (brokers.len() > ids.len()).then(|| Finding::new(Level::Failure, alias, CHECK, found).with_fix(fix))
 }
 
 async fn acls_with_hosts(alias: &str, connected: &Connected) -> Option<Finding> {

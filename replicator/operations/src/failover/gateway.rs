@@ -44,7 +44,7 @@ pub struct GatewayInstance {
     pub cluster: Option<String>,
     /// The clusters that it can reach.
     pub reaches: Vec<String>,
-    /// By cluster: the ids of the brokers that `gateway.broker_ids` leaves out. Clients cannot reach them.
+    /// By cluster: the brokers for which `gateway.broker_ids` has no id left. Clients cannot reach them.
     pub brokers_without_port: BTreeMap<String, Vec<i32>>,
     pub connections: usize,
     /// The connections of each client id, for the 20 with the most.

@@ -31,7 +31,7 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
     for (cluster, id) in &gateway.brokers_without_port {
         findings.failure(
             format!("the gateway has no port for broker {id} of {cluster}, so its clients cannot reach that broker"),
-            "add that id to gateway.broker_ids, and restart the instances",
+            "give gateway.broker_ids as many ids as that cluster has brokers, and restart the instances",
         );
     }
     for (topic, reason) in &gateway.unfit_topics {
