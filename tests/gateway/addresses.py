@@ -80,9 +80,9 @@ def advertised_ports(stage: Stage, brokers: list[int]) -> dict[int, int]:
     def listed() -> dict[int, int] | None:
         found = stage.connect().metadata(f"{stage.prefix}addresses")["Brokers"]
         ports = {broker["NodeId"]: broker["Port"] for broker in found}
-        return ports if sorted(ports) == brokers else None
+        return ports if len(ports) == len(brokers) else None
 
-    ports = until(f"the gateway to list the brokers {brokers}", listed, 30)
+    ports = until(f"the gateway to list {len(brokers)} brokers", listed, 30)
     require(all(stage.port < port < stage.port + PORTS for port in ports.values()), f"Metadata names {ports}")
     return ports
 

@@ -42,7 +42,7 @@ fn logins_that_do_not_suit_a_gateway_are_reported() {
 }
 
 #[test]
-fn topics_and_brokers_that_do_not_suit_a_gateway_are_reported() {
+fn topics_that_do_not_suit_a_gateway_are_reported() {
     let terminal = Terminal::new(|_| Value::Null);
     let demo = Demo::start(terminal.path("demo"));
     demo.wait_for("status topics", |topics| topics.contains("orders"));
@@ -50,7 +50,7 @@ fn topics_and_brokers_that_do_not_suit_a_gateway_are_reported() {
     let unfit = "whose names or offsets differ at west: orders";
     for (settings, code, found) in [
         ("rename = 'identity'\n[gateway]", 0, unfit),
-        ("offsets = 'same'\n[gateway]\nbroker_ids = '2-3'", 3, "its clients cannot use their partitions: 1"),
+        ("offsets = 'same'\n[gateway]\nbroker_ids = '2-3'", 0, unfit),
         ("rename = 'identity'\noffsets = 'same'\n[gateway]", 0, "keeps the names and offsets of its topics"),
     ] {
         terminal.write("strait.toml", &format!("{file}{settings}"));

@@ -203,8 +203,13 @@ mod tests {
     #[test]
     fn broker_ids_matter_only_if_each_broker_has_a_port() {
         let (mut gateway, brokers) = (Gateway::default(), BTreeSet::from([1, 16, 70_000]));
+        assert_eq!(brokers_without_port(&gateway, "east", &brokers), None);
+        gateway.broker_ids = "0-1".to_owned();
         let found = brokers_without_port(&gateway, "east", &brokers);
-        assert!(found.is_some_and(|one| one.found.ends_with("partitions: 16, 70000")));
+        assert!(
+            found
+                .is_some_and(|one| one.found.contains("has 3 brokers, but the gateway has ports for only 2"))
+        );
         gateway.advertised_host = "b{id}.example".to_owned();
         assert_eq!(brokers_without_port(&gateway, "east", &brokers), None);
     }

@@ -152,7 +152,7 @@ fn init_writes_a_file_that_runs() {
     );
 
     let file = fs::read_to_string(site.path("strait.toml")).expect("the file");
-    assert!(file.contains("standby = true") && file.contains("broker_ids = '1'"), "{file}");
+    assert!(file.contains("standby = true") && !file.contains("broker_ids"), "{file}");
     site.write_file(&file);
     site.start(&[]);
     site.wait_for_records("orders", 10);
