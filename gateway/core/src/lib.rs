@@ -15,6 +15,8 @@ mod broker_ids;
 mod gate;
 // Follows a client's SASL exchange.
 mod login;
+// The topics that clients do not see.
+mod own_topics;
 // Tells a client that a held request must go elsewhere.
 mod refusal;
 // A request whose header has been read.
@@ -33,6 +35,7 @@ pub use agreement::{Agreement, Renewal};
 pub use apis::Need;
 pub use broker_ids::{BrokerIds, Numbering};
 pub use gate::{Acknowledgement, Gate, Now, Pass};
+pub use own_topics::OwnTopics;
 pub use request::{Incoming, Violation};
 pub use route::Route;
 pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};

@@ -10,6 +10,7 @@ use strait_wire::ids::Uuid;
 
 use crate::broker_ids::BrokerIds;
 use crate::login::Login;
+use crate::own_topics::OwnTopics;
 use crate::request::{Incoming, Violation};
 use crate::route::Route;
 use crate::{refusal, translate};
@@ -30,6 +31,7 @@ const SEQUENCES_MS: i64 = 300_000;
 #[derive(Clone, Debug)]
 pub struct SessionSettings {
     pub brokers: Arc<BrokerIds>,
+    pub own_topics: Arc<OwnTopics>,
     pub route: Arc<Route>,
     /// What both clusters support, as far as that is known.
     pub offer: Option<Arc<Offer>>,
@@ -87,6 +89,7 @@ pub(crate) type ProducerPlace = (i64, Arc<str>, Uuid, i32);
 /// The state of one connection.
 pub struct Session {
     pub(crate) brokers: Arc<BrokerIds>,
+    pub(crate) own_topics: Arc<OwnTopics>,
     pub(crate) route: Arc<Route>,
     pub(crate) offer: Option<Arc<Offer>>,
     pub(crate) login: Login,
@@ -120,8 +123,8 @@ impl Noted {
 }
 
 impl SessionSettings {
-    pub fn new(brokers: Arc<BrokerIds>, route: Arc<Route>) -> Self {
-        Self { brokers, route, offer: None, has_sasl: false }
+    pub fn new(brokers: Arc<BrokerIds>, own_topics: Arc<OwnTopics>, route: Arc<Route>) -> Self {
+        Self { brokers, own_topics, route, offer: None, has_sasl: false }
     }
 }
 
@@ -143,9 +146,10 @@ impl Expected {
 }
 
 impl Session {
-    pub fn new(SessionSettings { brokers, route, offer, has_sasl }: SessionSettings) -> Self {
+    pub fn new(SessionSettings { brokers, own_topics, route, offer, has_sasl }: SessionSettings) -> Self {
         Self {
             brokers,
+            own_topics,
             route,
             offer,
             login: Login::new(has_sasl),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_client::{ClientConfig, ClientError, Cluster};
 use strait_failover::gateways::Offer;
-use strait_gateway_core::{Addresses, BrokerIds, EarlyBatch, Numbering};
+use strait_gateway_core::{Addresses, BrokerIds, EarlyBatch, Numbering, OwnTopics};
 use strait_wire::codec::Message;
 use strait_wire::message::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::watch;
@@ -27,6 +27,7 @@ pub(crate) struct Brokers {
     pub(crate) config: ClientConfig,
     /// The ids that clients see.
     pub(crate) shown: Arc<BrokerIds>,
+    pub(crate) own_topics: Arc<OwnTopics>,
     known: Mutex<Known>,
     /// By the id that clients see. Empty until the cluster has answered, and the instance knows where clients work.
     addresses: watch::Sender<BTreeMap<i32, String>>,
@@ -48,11 +49,17 @@ struct Known {
 }
 
 impl Brokers {
-    pub(crate) fn new(alias: String, config: ClientConfig, addresses: &Arc<Addresses>) -> Self {
+    pub(crate) fn new(
+        alias: String,
+        config: ClientConfig,
+        addresses: &Arc<Addresses>,
+        own_topics: OwnTopics,
+    ) -> Self {
         Self {
             alias,
             config,
             shown: Arc::new(BrokerIds::new(Arc::clone(addresses))),
+            own_topics: Arc::new(own_topics),
             known: Mutex::default(),
             addresses: watch::Sender::default(),
             cluster: Mutex::default(),

@@ -26,7 +26,7 @@ const SWITCH_INTERVAL: Duration = Duration::from_millis(20);
 const ATTEMPT_LIMIT: Duration = Duration::from_secs(4);
 /// For what the lease does not depend on.
 const LISTING_LIMIT: Duration = Duration::from_secs(2);
-/// Brokers may be upgraded or downgraded.
+/// Brokers may be upgraded or downgraded, and Strait may create topics for itself.
 const OFFER_INTERVAL: Duration = Duration::from_secs(60);
 const LAST_WRITE_LIMIT: Duration = Duration::from_secs(2);
 
@@ -219,6 +219,8 @@ impl<'a> Follower<'a> {
                 Some(offer) => lock(&instance.usage).set_offer(&brokers.alias, offer),
                 None => self.offer_read_at = None,
             }
+            let metadata = cluster.refresh(None).await?;
+            brokers.own_topics.on_listed(metadata.topics.iter().map(|(name, topic)| (name, topic.id)));
         }
         Ok(())
     }

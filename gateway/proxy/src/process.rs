@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use futures_util::future::join_all;
-use strait_gateway_core::{Addresses, Agreement};
+use strait_gateway_core::{Addresses, Agreement, OwnTopics};
 use strait_http::{Access, AccessSettings, Registry, Role, Server};
+use strait_replicator_core::rename::HEARTBEATS_TOPIC;
 use strait_replicator_core::selection::full_match;
 use strait_replicator_flow::configuration::{Configuration, Flow, Gateway};
 use strait_replicator_flow::last_failure::LastFailure;
+use strait_replicator_flow::topic_names::{KNOWN, is_own_topic};
 use strait_server::bind;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
@@ -164,8 +166,9 @@ fn instance_of(
     let addresses = Arc::new(Addresses::new(host, port, ids));
     Ok(Instance {
         address: format!("{host}:{port}"),
-        clusters: [(&flow.source, source), (&flow.target, target)]
-            .map(|(alias, cluster)| Brokers::new(alias.clone(), cluster.client_config(), &addresses)),
+        clusters: [(&flow.source, source), (&flow.target, target)].map(|(alias, cluster)| {
+            Brokers::new(alias.clone(), cluster.client_config(), &addresses, own_topics(flow))
+        }),
         addresses,
         has_sasl: source.sasl.is_some(),
         memory: Memory::new(settings.largest_request(), settings.memory_bytes),
@@ -173,6 +176,24 @@ fn instance_of(
         counters: Default::default(),
         traffic: Traffic::new(Agreement::new(name.clone(), aliases, options.assume, may_read)),
         name,
+    })
+}
+
+/// Strait's state, and what the flow and its way back write for the tools of MirrorMaker 2.
+fn own_topics(flow: &Flow) -> OwnTopics {
+    let policy = flow.policy().ok();
+    let mut names =
+        Vec::from_iter(KNOWN.iter().flat_map(|known| [known.state, known.offset_map]).map(str::to_owned));
+    // Otherwise a topic of that name belongs to an application.
+    if let Some(policy) = policy.as_ref().filter(|_| flow.heartbeat_interval_ms > 0) {
+        let copies = [flow.name_of_source(), flow.name_of_target()]
+            .map(|alias| policy.remote_topic(alias, HEARTBEATS_TOPIC));
+        names.extend(copies.into_iter().chain([HEARTBEATS_TOPIC.to_owned()]));
+    }
+    OwnTopics::new(move |topic| {
+        is_own_topic(topic)
+            || names.iter().any(|name| name == topic)
+            || policy.as_ref().is_some_and(|policy| policy.is_mirror_maker_topic(topic))
     })
 }
 

@@ -69,6 +69,7 @@ fn session() -> Session {
     brokers.renumber([].into(), &[1, 2, 3].into(), &[].into());
     Session::new(SessionSettings::new(
         Arc::new(brokers),
+        Arc::new(OwnTopics::new(|topic| topic == "heartbeats")),
         Arc::new(Route::new(&directive, arrival, |_| false)),
     ))
 }

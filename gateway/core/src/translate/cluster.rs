@@ -1,12 +1,14 @@
 //! Where brokers and partitions are. A client that learned one real address would go around the gateway, and would stay at the old
 //! cluster after a switch.
 
+use std::collections::BTreeSet;
+
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
 use strait_wire::message::describe_quorum::DescribeQuorumRequest;
 use strait_wire::message::describe_topic_partitions::DescribeTopicPartitionsRequest;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
-use strait_wire::message::metadata::MetadataRequest;
+use strait_wire::message::metadata::{MetadataRequest, MetadataResponseTopic};
 
 use super::{Outcome, forward, pass};
 use crate::request::Incoming;
@@ -23,7 +25,18 @@ fn show_controller(session: &Session, controller: &mut i32, shown: &[i32]) {
 pub(super) fn metadata(incoming: &Incoming, session: &mut Session) -> Outcome {
     let mut request: MetadataRequest = incoming.body()?;
     request.topics.iter_mut().flatten().for_each(|topic| session.route.real_topic_id(&mut topic.topic_id));
-    forward(incoming, &request, |response, session| {
+    let asked = request.topics.as_deref().unwrap_or_default();
+    let named = asked.iter().filter(|topic| session.own_topics.has(topic.name.as_deref()));
+    let (is_listing, named) = (asked.is_empty(), BTreeSet::from_iter(named.map(|topic| topic.name.clone())));
+    forward(incoming, &request, move |response, session| {
+        response.topics.retain_mut(|topic| {
+            let is_hidden = session.own_topics.has(topic.name.as_deref()) && !named.contains(&topic.name);
+            if is_hidden {
+                let (error_code, topic_id) = (ErrorCode::UNKNOWN_TOPIC_ID.0, topic.topic_id);
+                *topic = MetadataResponseTopic { error_code, topic_id, name: None, ..Default::default() };
+            }
+            !(is_hidden && is_listing)
+        });
         let (route, brokers) = (&session.route, &session.brokers);
         response
             .brokers
@@ -83,7 +96,9 @@ pub(super) fn describe_quorum(incoming: &Incoming, _: &mut Session) -> Outcome {
 }
 
 pub(super) fn describe_topic_partitions(incoming: &Incoming, _: &mut Session) -> Outcome {
-    pass::<DescribeTopicPartitionsRequest>(incoming, |response, session| {
+    let is_listing = incoming.body::<DescribeTopicPartitionsRequest>()?.topics.is_empty();
+    pass::<DescribeTopicPartitionsRequest>(incoming, move |response, session| {
+        response.topics.retain(|topic| !(is_listing && session.own_topics.has(topic.name.as_deref())));
         for topic in &mut response.topics {
             session.route.show_topic_id(&mut topic.topic_id);
             for one in &mut topic.partitions {

@@ -122,8 +122,11 @@ pub(super) fn consumer_group_heartbeat(incoming: &Incoming, session: &mut Sessio
     forward(incoming, &request, move |response, session| {
         note_group(session, response.error_code, id, None);
         show_member_error(session, is_member, &mut response.error_code);
-        let topics = response.assignment.iter_mut().flat_map(|assignment| &mut assignment.topic_partitions);
-        topics.for_each(|topic| session.route.show_topic_id(&mut topic.topic_id));
+        if let Some(assignment) = &mut response.assignment {
+            let topics = &mut assignment.topic_partitions;
+            topics.retain(|topic| !session.own_topics.has_id(topic.topic_id));
+            topics.iter_mut().for_each(|topic| session.route.show_topic_id(&mut topic.topic_id));
+        }
     })
 }
 

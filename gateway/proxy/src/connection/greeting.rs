@@ -100,7 +100,11 @@ async fn attempt<'a>(
     certified: Option<&CertifiedClient>,
 ) -> Result<Connected<'a>, Closed> {
     let (instance, brokers) = (accepted.instance, accepted.instance.brokers_of(&route.0));
-    let mut settings = SessionSettings::new(Arc::clone(&brokers.shown), Arc::clone(&route.0));
+    let mut settings = SessionSettings::new(
+        Arc::clone(&brokers.shown),
+        Arc::clone(&brokers.own_topics),
+        Arc::clone(&route.0),
+    );
     (settings.offer, settings.has_sasl) = (lock(&instance.usage).offer(), instance.has_sasl);
     let mut session = Session::new(settings);
     let incoming = session.read(first.bytes.clone())?;

@@ -1,9 +1,13 @@
 //! Clients see one cluster, whichever brokers and topics stand behind it.
 
+use strait_wire::message::consumer_group_heartbeat::{
+    Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
+};
 use strait_wire::message::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse, DescribeConfigsResult,
 };
 use strait_wire::message::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
+use strait_wire::message::metadata::MetadataRequestTopic;
 
 use super::*;
 
@@ -61,4 +65,38 @@ fn the_configs_of_a_broker_are_described_by_its_shown_id_and_a_topic_keeps_its_n
         assert_eq!(sent.received.expect("forwarded").resources[0].resource_name, real);
         assert_eq!(sent.response.results[0].resource_name, "2");
     }
+}
+
+#[test]
+fn a_client_learns_of_straits_topics_only_by_naming_them() {
+    let (name, topic_id) = ("heartbeats".to_owned(), Uuid([9; 16]));
+    let mut answer = metadata();
+    answer.topics.push(MetadataResponseTopic { name: Some(name.clone()), topic_id, ..Default::default() });
+    let seen = |topics: Option<Vec<MetadataRequestTopic>>, version| {
+        let request = MetadataRequest { topics, ..Default::default() };
+        let mut topics = exchange(&mut session(), &request, version, &answer).response.topics;
+        Vec::from_iter(topics.drain(1..).map(|topic| (topic.name, ErrorCode(topic.error_code))))
+    };
+    assert_eq!((seen(None, 12), seen(Some(Vec::new()), 0)), (Vec::new(), Vec::new()));
+    let by_name = MetadataRequestTopic { name: Some(name.clone()), ..Default::default() };
+    assert_eq!(seen(Some(vec![by_name]), 12), [(Some(name.clone()), ErrorCode::NONE)]);
+    assert_eq!(
+        seen(Some(vec![MetadataRequestTopic { name: None, topic_id }]), 12),
+        [(None, ErrorCode::UNKNOWN_TOPIC_ID)]
+    );
+
+    let mut session = session();
+    session.own_topics.on_listed([(&name, topic_id), (&"orders".to_owned(), REAL_ID)]);
+    let topic_partitions =
+        [topic_id, REAL_ID].map(|topic_id| TopicPartitions { topic_id, partitions: vec![0] }).to_vec();
+    let answer = ConsumerGroupHeartbeatResponse {
+        assignment: Some(Assignment { topic_partitions }),
+        ..Default::default()
+    };
+    let assigned =
+        exchange(&mut session, &ConsumerGroupHeartbeatRequest::default(), 1, &answer).response.assignment;
+    assert_eq!(
+        assigned.expect("an assignment").topic_partitions,
+        [TopicPartitions { topic_id: SHOWN_ID, partitions: vec![0] }]
+    );
 }
