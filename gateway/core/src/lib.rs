@@ -15,6 +15,8 @@ mod broker_ids;
 mod gate;
 // Follows a client's SASL exchange.
 mod login;
+// Hides Strait's markers from libraries that would take them for records.
+mod markers;
 // The topics that clients do not see.
 mod own_topics;
 // Tells a client that a held request must go elsewhere.

@@ -9,6 +9,9 @@ use strait_wire::codec::{
 
 use crate::apis::{Need, api};
 
+/// Kafka refuses longer names.
+pub(crate) const LONGEST_TOPIC: usize = 249;
+
 /// Why a connection cannot continue.
 #[derive(Debug, thiserror::Error)]
 pub enum Violation {

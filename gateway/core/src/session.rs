@@ -10,8 +10,9 @@ use strait_wire::ids::Uuid;
 
 use crate::broker_ids::BrokerIds;
 use crate::login::Login;
+use crate::markers::Markers;
 use crate::own_topics::OwnTopics;
-use crate::request::{Incoming, Violation};
+use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::route::Route;
 use crate::{refusal, translate};
 
@@ -20,8 +21,6 @@ const MOST_PROVEN: usize = 5_000;
 const MOST_NOTED_BYTES: usize = 256 << 10;
 /// What a name takes beside its own bytes.
 const NOTE_BYTES: usize = 64;
-/// Kafka refuses longer names.
-pub(crate) const LONGEST_TOPIC: usize = 249;
 /// A broker that refuses a Produce with `acks=0` closes the connection within this time.
 const UNANSWERED_MS: i64 = 1_000;
 /// Clients have given up the batches from before a switch by then. Later, a broker may also have forgotten an idle producer.
@@ -90,6 +89,7 @@ pub(crate) type ProducerPlace = (i64, Arc<str>, Uuid, i32);
 pub struct Session {
     pub(crate) brokers: Arc<BrokerIds>,
     pub(crate) own_topics: Arc<OwnTopics>,
+    pub(crate) markers: Markers,
     pub(crate) route: Arc<Route>,
     pub(crate) offer: Option<Arc<Offer>>,
     pub(crate) login: Login,
@@ -150,6 +150,7 @@ impl Session {
         Self {
             brokers,
             own_topics,
+            markers: Markers::default(),
             route,
             offer,
             login: Login::new(has_sasl),

@@ -52,11 +52,14 @@ pub(super) fn fetch(incoming: &Incoming, session: &mut Session) -> Outcome {
         .forgotten_topics_data
         .iter_mut()
         .for_each(|topic| session.route.real_topic_id(&mut topic.topic_id));
-    let call = Call::of(incoming);
+    let (call, asked) = (Call::of(incoming), session.markers.skip(&mut request, incoming.version()));
     let expected = Expected::new(move |frame, session| {
         let mut response = call.read::<FetchRequest>(frame.clone())?;
         if session.route.term != Term::FIRST {
             show_batches(&mut response, frame, session.route.term);
+        }
+        if let Some(asked) = asked {
+            session.markers.hide(&mut response, asked);
         }
         show(&mut response, session);
         call.reply::<FetchRequest>(&response)

@@ -23,8 +23,8 @@ use strait_wire::message::produce::{
 use super::transactions::Standing;
 use super::{Call, Outcome};
 use crate::refusal::{Refusable, refused_partition};
-use crate::request::{Incoming, Violation};
-use crate::session::{Action, EarlyBatch, Expected, LONGEST_TOPIC, Noted, ProducerPlace, Reply, Session};
+use crate::request::{Incoming, LONGEST_TOPIC, Violation};
+use crate::session::{Action, EarlyBatch, Expected, Noted, ProducerPlace, Reply, Session};
 
 /// Sequences wrap around, so one counts as earlier if it is at most this far behind.
 const LONGEST_RETRY: i32 = 1 << 20;

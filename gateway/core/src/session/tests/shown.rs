@@ -1,5 +1,6 @@
 //! Clients see one cluster, whichever brokers and topics stand behind it.
 
+use strait_wire::batch::{Entry, closed_batches};
 use strait_wire::message::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
@@ -99,4 +100,43 @@ fn a_client_learns_of_straits_topics_only_by_naming_them() {
         assigned.expect("an assignment").topic_partitions,
         [TopicPartitions { topic_id: SHOWN_ID, partitions: vec![0] }]
     );
+}
+
+/// A log with a record (`r`), a marker of Strait (`s`) or one of an application (`a`) at each offset.
+fn log_from(kinds: &str, from: usize) -> Vec<u8> {
+    let batches = kinds.bytes().enumerate().skip(from).flat_map(|(offset, kind)| {
+        let producer_id = if kind == b's' { 1 << 52 | 1 << 40 } else { 7 };
+        let mut bytes = batch((producer_id, 0), 0, true).assign(offset as i64, 4).segments.concat();
+        // The control bit of the attributes.
+        bytes[22] |= if kind == b'r' { 0 } else { 1 << 5 };
+        bytes
+    });
+    batches.collect()
+}
+
+#[test]
+fn a_library_that_does_not_know_markers_reads_past_those_of_strait() {
+    // The offset that the broker is asked for, those that the client gets, and the high watermark.
+    let read = |session: &mut Session, version, offset, (log, from): (&str, usize)| {
+        let (mut request, mut answer) = (fetch(-1), fetched("orders", ErrorCode::NONE, log_from(log, from)));
+        request.topics[0].partitions[0].fetch_offset = offset;
+        answer.responses[0].partitions[0].high_watermark = log.len() as i64;
+        let mut sent = exchange(session, &request, version, &answer);
+        let partition = sent.response.responses.remove(0).partitions.remove(0);
+        let offsets =
+            closed_batches(partition.records.expect("records").into_bytes()).map(|entry| match entry {
+                Ok(Entry::Closed(batch)) => batch.header().base_offset,
+                other => panic!("{other:?}"),
+            });
+        let asked = sent.received.expect("forwarded").topics[0].partitions[0].fetch_offset;
+        (asked, Vec::from_iter(offsets), partition.high_watermark)
+    };
+    let session = &mut session();
+    assert_eq!(read(session, 11, 0, ("rsarss", 0)), (0, vec![0, 1, 2, 3, 4, 5], 6));
+    assert_eq!(read(session, 10, 0, ("rsarss", 0)), (0, vec![0, 2, 3], 6));
+    assert_eq!(read(session, 10, 4, ("rsarss", 4)), (4, vec![], 4));
+    assert_eq!(read(session, 10, 4, ("rsarss", 6)), (6, vec![], 4));
+    assert_eq!(read(session, 10, 4, ("rsarsss", 6)), (6, vec![], 4));
+    assert_eq!(read(session, 10, 4, ("rsarsssr", 7)), (7, vec![7], 8));
+    assert_eq!(read(session, 10, 4, ("rsarsssr", 4)), (4, vec![7], 8));
 }
