@@ -24,7 +24,8 @@ pub enum Need {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Api {
-    pub(crate) min: i16,
+    /// The first version that Kafka 4 has kept.
+    kept_from: i16,
     pub(crate) max: i16,
     pub(crate) flexible_from: i16,
     pub(crate) need: Need,
@@ -36,7 +37,7 @@ macro_rules! apis {
         pub(crate) fn api(key: ApiKey) -> Option<Api> {
             Some(match key {
                 $($(<$request as Request>::KEY => Api {
-                    min: <$request as Message>::MIN_VERSION,
+                    kept_from: <$request as Message>::MIN_VERSION,
                     max: <$request as Message>::MAX_VERSION $(.min($max))?,
                     flexible_from: <$request as Message>::FLEXIBLE_FROM,
                     need: Need::$need,
@@ -81,15 +82,33 @@ apis! {
         unregister_broker::UnregisterBrokerRequest;
 }
 
+/// Version 0 of these keeps offsets in ZooKeeper, from where no move takes them along.
+fn oldest_version(key: ApiKey) -> i16 {
+    i16::from([ApiKey::OFFSET_COMMIT, ApiKey::OFFSET_FETCH].contains(&key))
+}
+
+/// Whether the gateway forwards a version. One that Kafka 4 has dropped would stop working in a move unless both clusters have it.
+pub(crate) fn is_offered(key: ApiKey, version: i16, clusters: Option<&Offer>) -> bool {
+    let Some(api) = api(key).filter(|api| (oldest_version(key)..=api.max).contains(&version)) else {
+        return false;
+    };
+    // The gateway converts these to a later version.
+    let is_converted = [ApiKey::OFFSET_COMMIT, ApiKey::DESCRIBE_CONFIGS].contains(&key);
+    // Kafka 4 still advertises the dropped versions of Produce, but not those of Fetch.
+    let telling = if key == ApiKey::PRODUCE { ApiKey::FETCH } else { key };
+    let have_it = |offer: &Offer| offer.versions.get(&telling.0).is_some_and(|(min, _)| *min <= version);
+    version >= api.kept_from || is_converted || clusters.is_none_or(have_it)
+}
+
 /// Reduces a broker's response to what the gateway and both clusters support, so that a client can keep using it after a switch.
 pub(crate) fn restrict(response: &mut ApiVersionsResponse, clusters: Option<&Offer>) {
     response.api_keys.retain_mut(|ApiVersion { api_key, min_version, max_version }| {
         let both = clusters.map_or(Some(&(0, i16::MAX)), |offer| offer.versions.get(api_key));
         let Some((own, (min, max))) = api(ApiKey(*api_key)).zip(both) else { return false };
-        // Kafka 4 also advertises the versions of Produce that it has dropped, because librdkafka would otherwise not compress.
-        let own_min = if ApiKey(*api_key) == ApiKey::PRODUCE { 0 } else { own.min };
-        (*min_version, *max_version) =
-            (own_min.max(*min).max(*min_version), own.max.min(*max).min(*max_version));
+        (*min_version, *max_version) = (
+            oldest_version(ApiKey(*api_key)).max(*min).max(*min_version),
+            own.max.min(*max).min(*max_version),
+        );
         min_version <= max_version
     });
     let Some(clusters) = clusters else { return };

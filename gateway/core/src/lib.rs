@@ -13,6 +13,8 @@ mod apis;
 mod broker_ids;
 // What may pass at one moment.
 mod gate;
+// The request versions that Kafka 4 has dropped.
+mod kafka_3;
 // Follows a client's SASL exchange.
 mod login;
 // Hides Strait's markers from libraries that would take them for records.

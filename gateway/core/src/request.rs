@@ -1,14 +1,18 @@
 //! A client's request whose header has been read.
 
 use bytes::Bytes;
+use strait_failover::gateways::Offer;
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{
     DecodeError, Decoder, EncodeError, Encoder, Message, Request, RequestHeader, decode_request_header,
     response_frame,
 };
 
-use crate::apis::{Need, api};
+use crate::apis::{Need, api, is_offered};
+use crate::kafka_3;
 
+/// Where a header has the version.
+const VERSION: std::ops::Range<usize> = 2..4;
 /// Kafka refuses longer names.
 pub(crate) const LONGEST_TOPIC: usize = 249;
 
@@ -42,7 +46,7 @@ pub struct Incoming {
 }
 
 impl Incoming {
-    pub(crate) fn parse(frame: Bytes) -> Result<Self, Violation> {
+    pub(crate) fn parse(frame: Bytes, clusters: Option<&Offer>) -> Result<Self, Violation> {
         let mut input = Decoder::new(frame.clone());
         let is_flexible = |key, version| {
             api(ApiKey(key)).is_some_and(|api| (api.flexible_from..=api.max).contains(&version))
@@ -50,10 +54,15 @@ impl Incoming {
         let header = decode_request_header(&mut input, is_flexible)?;
         let (key, version) = (ApiKey(header.api_key), header.api_version);
         // A client finds out with ApiVersions which versions of it there are.
-        let api =
-            api(key).filter(|api| (api.min..=api.max).contains(&version) || key == ApiKey::API_VERSIONS);
+        let api = api(key).filter(|_| is_offered(key, version, clusters) || key == ApiKey::API_VERSIONS);
         let need = api.ok_or(Violation::NotOffered { key, version })?.need;
-        Ok(Self { body_at: frame.len() - input.remaining(), frame, header, need })
+        let incoming = Self { body_at: frame.len() - input.remaining(), frame, header, need };
+        if (key, version) != (ApiKey::OFFSET_COMMIT, 1) {
+            return Ok(incoming);
+        }
+        let converted = incoming.at_version(2);
+        let segments = converted.with_body(&kafka_3::offset_commit_1(&mut input)?)?;
+        Ok(Self { frame: segments[1..].concat().into(), ..converted })
     }
 
     /// A token of SASL after version 0 of SaslHandshake, which has no header.
@@ -89,21 +98,43 @@ impl Incoming {
     }
 
     pub(crate) fn body<R: Request>(&self) -> Result<R, Violation> {
-        Ok(R::decode(self.version(), &mut Decoder::new(self.frame.slice(self.body_at..)))?)
+        Ok(kafka_3::decode(self.version(), &mut Decoder::new(self.frame.slice(self.body_at..)))?)
     }
 
     /// The frame with the same header and another body. Record data is not copied.
     pub(crate) fn with_body(&self, body: &impl Message) -> Result<Vec<Bytes>, Violation> {
         let mut out = Encoder::new();
         out.slice(&self.frame.slice(..self.body_at));
-        body.encode(self.version(), &mut out)?;
+        kafka_3::encode(body, self.version(), &mut out)?;
         Ok(framed(out.finish()))
     }
 
     /// A response that the gateway gives itself.
     pub(crate) fn answer<R: Request>(&self, response: &R::Response) -> Result<Vec<Bytes>, Violation> {
-        Ok(response_frame::<R>(response, self.version(), self.header.correlation_id)?)
+        response_in::<R>(response, self.version(), self.header.correlation_id)
     }
+
+    /// The same request with another version in its header, for [`Self::with_body`]. Neither version may be flexible.
+    pub(crate) fn at_version(&self, api_version: i16) -> Self {
+        let mut head = self.frame[..self.body_at].to_vec();
+        head[VERSION].copy_from_slice(&api_version.to_be_bytes());
+        Self { frame: head.into(), header: RequestHeader { api_version, ..self.header.clone() }, ..*self }
+    }
+}
+
+/// The frame of a response in any version that the gateway offers.
+pub(crate) fn response_in<R: Request>(
+    response: &R::Response,
+    version: i16,
+    correlation_id: i32,
+) -> Result<Vec<Bytes>, Violation> {
+    if version >= R::MIN_VERSION {
+        return Ok(response_frame::<R>(response, version, correlation_id)?);
+    }
+    let mut out = Encoder::new();
+    out.i32(correlation_id);
+    kafka_3::encode(response, version, &mut out)?;
+    Ok(framed(out.finish()))
 }
 
 /// Puts the length before the segments of a frame.

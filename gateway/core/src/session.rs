@@ -179,7 +179,7 @@ impl Session {
         if self.login.expects_bare_token() {
             return Ok(Incoming::token(frame));
         }
-        let incoming = Incoming::parse(frame)?;
+        let incoming = Incoming::parse(frame, self.offer.as_deref())?;
         if self.login.allows(incoming.key()) {
             Ok(incoming)
         } else {

@@ -2,6 +2,8 @@
 
 // Frames with random damage.
 mod fuzz;
+// The request versions that Kafka 4 has dropped.
+mod kafka_3;
 // The cluster that clients see.
 mod shown;
 

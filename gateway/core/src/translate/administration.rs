@@ -10,9 +10,10 @@ use strait_wire::message::incremental_alter_configs::IncrementalAlterConfigsRequ
 use strait_wire::message::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use strait_wire::message::unregister_broker::UnregisterBrokerRequest;
 
-use super::{Outcome, forward, pass};
-use crate::request::Incoming;
-use crate::session::Session;
+use super::{Call, Outcome, forward, pass, reply};
+use crate::kafka_3::described_configs_0;
+use crate::request::{Incoming, framed};
+use crate::session::{Action, Expected, Session};
 
 /// The resource types of a broker's configs, and of its loggers.
 const BROKER: i8 = 4;
@@ -51,7 +52,17 @@ pub(super) fn describe_configs(incoming: &Incoming, session: &mut Session) -> Ou
     for one in &mut request.resources {
         real_resource(session, one.resource_type, &mut one.resource_name);
     }
-    forward(incoming, &request, show_configs)
+    if incoming.version() > 0 {
+        return forward(incoming, &request, show_configs);
+    }
+    let converted = incoming.at_version(1);
+    let call = Call::of(&converted);
+    let expected = Expected::new(move |frame, session| {
+        let mut response = call.read::<DescribeConfigsRequest>(frame)?;
+        show_configs(&mut response, session);
+        Ok(reply(framed(described_configs_0(&response, call.correlation_id)?)))
+    });
+    Ok(Action::Forward(converted.with_body(&request)?, Some(expected)))
 }
 
 fn show_configs(response: &mut DescribeConfigsResponse, session: &mut Session) {

@@ -17,9 +17,10 @@ mod transactions;
 
 use bytes::Bytes;
 use strait_wire::api_key::ApiKey;
-use strait_wire::codec::{Request, response_body, response_frame};
+use strait_wire::codec::{Decoder, Request, response_body};
 
-use crate::request::{Incoming, Violation, framed};
+use crate::kafka_3;
+use crate::request::{Incoming, Violation, framed, response_in};
 use crate::session::{Action, Expected, Reply, Session};
 
 pub(crate) use produce::early_batches;
@@ -47,7 +48,8 @@ pub(crate) fn request(incoming: &Incoming, session: &mut Session) -> Outcome {
         ApiKey::UNREGISTER_BROKER => administration::unregister_broker,
         ApiKey::PRODUCE => produce::produce,
         ApiKey::FETCH => fetch::fetch,
-        ApiKey::LIST_OFFSETS => fetch::list_offsets,
+        // Version 0 has fields of its own, but no leader epochs.
+        ApiKey::LIST_OFFSETS if incoming.version() > 0 => fetch::list_offsets,
         ApiKey::OFFSET_FOR_LEADER_EPOCH => fetch::offset_for_leader_epoch,
         ApiKey::JOIN_GROUP => groups::join_group,
         ApiKey::SYNC_GROUP => groups::sync_group,
@@ -97,12 +99,17 @@ impl Call {
     }
 
     fn read<R: Request>(self, frame: Bytes) -> Result<R::Response, Violation> {
-        let (found, response) = response_body::<R>(frame, self.version)?;
+        let (found, response) = if self.version < R::MIN_VERSION {
+            let mut input = Decoder::new(frame);
+            (input.i32()?, kafka_3::decode(self.version, &mut input)?)
+        } else {
+            response_body::<R>(frame, self.version)?
+        };
         check_correlation(self.correlation_id, found).map(|()| response)
     }
 
     fn reply<R: Request>(self, response: &R::Response) -> Result<Reply, Violation> {
-        Ok(reply(response_frame::<R>(response, self.version, self.correlation_id)?))
+        Ok(reply(response_in::<R>(response, self.version, self.correlation_id)?))
     }
 }
 
