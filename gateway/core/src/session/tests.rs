@@ -283,7 +283,7 @@ fn clients_are_offered_what_the_gateway_and_both_clusters_support() {
         ..Default::default()
     };
     let response = exchange(&mut session, &ApiVersionsRequest::default(), 4, &answer).response;
-    assert_eq!(response.api_keys, [api(0, 0, 11), api(1, 4, 18), api(24, 0, 3)]);
+    assert_eq!(response.api_keys, [api(0, 0, 11), api(1, 0, 18), api(24, 0, 3)]);
     assert_eq!(
         Vec::from_iter(
             response.finalized_features.iter().map(|one| (one.name.as_str(), one.max_version_level))
