@@ -15,6 +15,8 @@ mod broker_ids;
 mod gate;
 // The request versions that Kafka 4 has dropped.
 mod kafka_3;
+// The libraries that need a treatment of their own.
+mod library;
 // Follows a client's SASL exchange.
 mod login;
 // Hides Strait's markers from libraries that would take them for records.

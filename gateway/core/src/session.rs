@@ -9,6 +9,7 @@ use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
 
 use crate::broker_ids::BrokerIds;
+use crate::library::Library;
 use crate::login::Login;
 use crate::markers::Markers;
 use crate::own_topics::OwnTopics;
@@ -90,6 +91,9 @@ pub struct Session {
     pub(crate) brokers: Arc<BrokerIds>,
     pub(crate) own_topics: Arc<OwnTopics>,
     pub(crate) markers: Markers,
+    pub(crate) library: Library,
+    /// The client has added a group to its transaction, and has yet to end that.
+    pub(crate) has_added_offsets: bool,
     pub(crate) route: Arc<Route>,
     pub(crate) offer: Option<Arc<Offer>>,
     pub(crate) login: Login,
@@ -151,6 +155,8 @@ impl Session {
             brokers,
             own_topics,
             markers: Markers::default(),
+            library: Library::default(),
+            has_added_offsets: false,
             route,
             offer,
             login: Login::new(has_sasl),
@@ -191,6 +197,7 @@ impl Session {
     /// [`Self::on_overtaking`] which of their producers it does not know.
     pub fn on_arrival(&mut self, incoming: &Incoming, now_ms: i64) -> Result<Vec<EarlyBatch>, Violation> {
         self.now_ms = now_ms;
+        self.has_added_offsets &= ![ApiKey::END_TXN, ApiKey::INIT_PRODUCER_ID].contains(&incoming.key());
         if !self.unanswered.0.is_empty() && now_ms.saturating_sub(self.unanswered.1) >= UNANSWERED_MS {
             std::mem::take(&mut self.unanswered.0).into_iter().for_each(|noted| self.note(noted));
         }
@@ -221,6 +228,13 @@ impl Session {
     /// Whether a request must wait at the start of a term, so that its client first learns that it has to rejoin its group.
     pub fn is_too_early(&self, incoming: &Incoming) -> bool {
         incoming.key() == ApiKey::FETCH && self.route.is_rejoining(incoming.client_id())
+    }
+
+    /// Whether the connection is to be closed if the client stays silent. After a switch has closed all its connections, librdkafka waits
+    /// for ever to send a transaction's offsets on one that it has given up (its issue 5511). It looks for the group's coordinator again
+    /// only when another connection opens or closes. If it was merely slow, it reconnects.
+    pub fn may_be_stuck(&self) -> bool {
+        self.library == Library::Librdkafka && self.has_added_offsets
     }
 
     /// What the client has used for the first time since the last call.

@@ -4,6 +4,8 @@
 mod fuzz;
 // The request versions that Kafka 4 has dropped.
 mod kafka_3;
+// What some libraries need at a switch.
+mod libraries;
 // The cluster that clients see.
 mod shown;
 

@@ -10,6 +10,7 @@ use strait_wire::message::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeRe
 
 use super::{Call, Outcome, changed_by, reply};
 use crate::apis::restrict;
+use crate::library::Library;
 use crate::login::MECHANISMS;
 use crate::request::{Incoming, framed};
 use crate::session::{Action, Expected, Noted, Session};
@@ -17,7 +18,7 @@ use crate::session::{Action, Expected, Noted, Session};
 /// Where the error code of an ApiVersions response is, in every version.
 const ERROR_CODE: std::ops::Range<usize> = 4..6;
 
-pub(super) fn api_versions(incoming: &Incoming, _: &mut Session) -> Outcome {
+pub(super) fn api_versions(incoming: &Incoming, session: &mut Session) -> Outcome {
     let (call, (min_version, max_version)) =
         (Call::of(incoming), (ApiVersionsRequest::MIN_VERSION, ApiVersionsRequest::MAX_VERSION));
     // A refusal has the layout of version 0, so that every client can read it (KIP-511).
@@ -30,6 +31,9 @@ pub(super) fn api_versions(incoming: &Incoming, _: &mut Session) -> Outcome {
             ..Default::default()
         };
         return Ok(Action::Refuse(refusal.reply::<ApiVersionsRequest>(&response)?.segments));
+    }
+    if let Ok(request) = incoming.body::<ApiVersionsRequest>() {
+        session.library = Library::named(&request.client_software_name);
     }
     let expected = Expected::new(move |frame, session| {
         let is_refused = frame.get(ERROR_CODE) == Some(&ErrorCode::UNSUPPORTED_VERSION.0.to_be_bytes());

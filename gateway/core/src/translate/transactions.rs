@@ -140,7 +140,10 @@ pub(super) fn add_offsets(incoming: &Incoming, session: &mut Session) -> Outcome
             Ok(real) => real,
             Err(code) => return refuse(incoming, &request, code),
         };
-    forward(incoming, &request, move |response, session| note(session, response.error_code, Some(id), None))
+    forward(incoming, &request, move |response, session| {
+        session.has_added_offsets |= response.error_code == 0;
+        note(session, response.error_code, Some(id), None);
+    })
 }
 
 pub(super) fn offset_commit(incoming: &Incoming, session: &mut Session) -> Outcome {

@@ -9,7 +9,7 @@ use strait_gateway_core::{Acknowledgement, Expected, Gate, Now, Pass, Session};
 use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frame, MemoryShare, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::greeting::FromBroker;
 use super::outbox::Outbox;
@@ -19,6 +19,8 @@ use crate::metrics::Reason;
 
 /// How often a connection says again what its client uses. The gateway forgets a name after an hour.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
+/// A client that is not [stuck](Session::may_be_stuck) usually ends its transaction within this time.
+const STUCK_AFTER: Duration = Duration::from_secs(1);
 
 /// What the client gets for one request.
 pub(super) enum Owed {
@@ -51,6 +53,17 @@ pub(super) fn hand_over_news(instance: &Instance, session: &mut Session) {
     if !news.is_empty() {
         let (mut usage, now_ms) = (lock(&instance.usage), unix_ms());
         news.into_iter().for_each(|noted| usage.note(noted, now_ms));
+    }
+}
+
+/// Completes when the client may have been stuck for a while.
+async fn stuck(link: &Link<'_>) {
+    let may_be_stuck = || lock(&link.session).may_be_stuck();
+    if may_be_stuck() {
+        sleep(STUCK_AFTER).await;
+    }
+    if !may_be_stuck() {
+        std::future::pending().await
     }
 }
 
@@ -103,6 +116,7 @@ impl<'a> Responses<'a> {
                 biased;
                 owed = self.owed.recv() => owed,
                 () = self.frames.closed() => return Err(self.broker_gone()),
+                () = stuck(link) => return Err(Closed::new(Reason::Idle, "the client may be waiting for a coordinator that it has given up")),
             };
             let forwarded = match owed {
                 None => return Ok(()),

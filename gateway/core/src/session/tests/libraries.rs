@@ -1,0 +1,35 @@
+//! What some libraries need at a switch.
+
+use strait_wire::message::add_offsets_to_txn::AddOffsetsToTxnRequest;
+
+use super::*;
+
+fn session_of(library: &str) -> Session {
+    let mut session = session();
+    let request = ApiVersionsRequest { client_software_name: library.to_owned(), ..Default::default() };
+    exchange(&mut session, &request, 3, &Default::default());
+    session
+}
+
+#[test]
+fn only_librdkafka_may_be_stuck_and_only_between_its_offsets_and_the_end_of_its_transaction() {
+    for (library, expected) in [("librdkafka", true), ("confluent-kafka-python", true), ("sarama", false)] {
+        let mut session = session_of(library);
+        assert!(!session.may_be_stuck());
+        let request = AddOffsetsToTxnRequest {
+            transactional_id: "payments".to_owned(),
+            producer_id: 7,
+            producer_epoch: 3,
+            ..Default::default()
+        };
+        exchange(&mut session, &request, 0, &Default::default());
+        let stuck = [frame_of(&MetadataRequest::default(), 12), frame_of(&EndTxnRequest::default(), 1)].map(
+            |frame| {
+                let incoming = session.read(frame).expect("a request");
+                session.on_arrival(&incoming, 0).expect("a request");
+                session.may_be_stuck()
+            },
+        );
+        assert_eq!(stuck, [expected, false], "{library}");
+    }
+}
