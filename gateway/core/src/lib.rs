@@ -13,6 +13,8 @@ mod apis;
 mod broker_ids;
 // What may pass at one moment.
 mod gate;
+// Tells a client that a held administrative request has changed nothing.
+mod held_change;
 // The request versions that Kafka 4 has dropped.
 mod kafka_3;
 // The libraries that need a treatment of their own.

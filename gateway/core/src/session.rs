@@ -15,7 +15,7 @@ use crate::markers::Markers;
 use crate::own_topics::OwnTopics;
 use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::route::Route;
-use crate::{refusal, translate};
+use crate::{held_change, refusal, translate};
 
 /// A connection remembers this many first batches, and this many bytes of names. Beyond that it forgets them, and does some work again.
 const MOST_PROVEN: usize = 5_000;
@@ -222,7 +222,9 @@ impl Session {
 
     /// The response to a request that was never forwarded, because the term has ended. Without one, the connection must be closed.
     pub fn on_switch(&self, incoming: &Incoming) -> Option<Vec<Bytes>> {
+        // Java retries some administrative requests after a closed connection, but after no error.
         refusal::moved(incoming)
+            .or_else(|| held_change::answer(incoming).filter(|_| self.library != Library::Resending))
     }
 
     /// Whether a request must wait at the start of a term, so that its client first learns that it has to rejoin its group.

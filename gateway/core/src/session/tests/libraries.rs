@@ -1,6 +1,7 @@
 //! What some libraries need at a switch.
 
 use strait_wire::message::add_offsets_to_txn::AddOffsetsToTxnRequest;
+use strait_wire::message::create_topics::{CreatableTopic, CreateTopicsRequest};
 
 use super::*;
 
@@ -31,5 +32,22 @@ fn only_librdkafka_may_be_stuck_and_only_between_its_offsets_and_the_end_of_its_
             },
         );
         assert_eq!(stuck, [expected, false], "{library}");
+    }
+}
+
+#[test]
+fn a_held_change_gets_an_error_unless_its_library_resends_it_after_a_closed_connection() {
+    let topics = vec![CreatableTopic { name: "new".to_owned(), ..Default::default() }];
+    let request = CreateTopicsRequest { topics, ..Default::default() };
+    for (library, expected) in [("librdkafka", Some(ErrorCode::NOT_CONTROLLER)), ("apache-kafka-java", None)]
+    {
+        let session = session_of(library);
+        let answer = session.on_switch(&session.read(frame_of(&request, 4)).expect("a request"));
+        let code = answer.map(|answer| {
+            let (_, response) =
+                response_body::<CreateTopicsRequest>(without_length(&answer), 4).expect("a response");
+            ErrorCode(response.topics[0].error_code)
+        });
+        assert_eq!(code, expected, "{library}");
     }
 }
