@@ -1,6 +1,7 @@
 //! The brokers of one cluster, and what they support. Connections are routed by this list and never by what a client says.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ pub(crate) struct Brokers {
     /// The ids that clients see.
     pub(crate) shown: Arc<BrokerIds>,
     pub(crate) own_topics: Arc<OwnTopics>,
+    /// Their `socket.request.max.bytes`, or 0 if that is not known.
+    pub(crate) largest_request: AtomicUsize,
     known: Mutex<Known>,
     /// By the id that clients see. Empty until the cluster has answered, and the instance knows where clients work.
     addresses: watch::Sender<BTreeMap<i32, String>>,
@@ -60,6 +63,7 @@ impl Brokers {
             config,
             shown: Arc::new(BrokerIds::new(Arc::clone(addresses))),
             own_topics: Arc::new(own_topics),
+            largest_request: AtomicUsize::new(0),
             known: Mutex::default(),
             addresses: watch::Sender::default(),
             cluster: Mutex::default(),

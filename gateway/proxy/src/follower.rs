@@ -221,6 +221,11 @@ impl<'a> Follower<'a> {
             }
             let metadata = cluster.refresh(None).await?;
             brokers.own_topics.on_listed(metadata.topics.iter().map(|(name, topic)| (name, topic.id)));
+            if let Some(Ok(bytes)) =
+                cluster.describe_shared_config("socket.request.max.bytes").await?.map(|text| text.parse())
+            {
+                brokers.largest_request.store(bytes, Ordering::Relaxed);
+            }
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! What the connections and the two followers of one instance share.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -31,7 +32,8 @@ pub(crate) type CurrentRoute = (Arc<Route>, Option<Instant>);
 
 /// The bounds of frames.
 pub(crate) struct Memory {
-    pub(crate) max_request_bytes: usize,
+    /// Within this range, the limit is that of the brokers.
+    max_request_bytes: RangeInclusive<usize>,
     pub(crate) logins: Arc<FrameMemory>,
     pub(crate) requests: Arc<FrameMemory>,
     pub(crate) responses: Arc<FrameMemory>,
@@ -76,7 +78,7 @@ impl Drop for InFlight {
 }
 
 impl Memory {
-    pub(crate) fn new(max_request_bytes: usize, bytes: usize) -> Self {
+    pub(crate) fn new(max_request_bytes: RangeInclusive<usize>, bytes: usize) -> Self {
         let pool = |setting, bytes| Arc::new(FrameMemory::new(setting, bytes, MEMORY_PATIENCE));
         let [requests, responses] = [(); 2].map(|()| pool("gateway.memory_bytes", bytes / 2));
         Self { max_request_bytes, logins: pool("the memory for logins", LOGIN_MEMORY), requests, responses }
@@ -86,6 +88,15 @@ impl Memory {
 impl Instance {
     pub(crate) fn brokers_of(&self, route: &Route) -> &Brokers {
         &self.clusters[usize::from(self.clusters[1].alias == route.cluster())]
+    }
+
+    pub(crate) fn largest_request(&self) -> usize {
+        let [source, target] =
+            self.clusters.each_ref().map(|one| one.largest_request.load(Ordering::Relaxed));
+        source
+            .min(target)
+            .max(*self.memory.max_request_bytes.start())
+            .min(*self.memory.max_request_bytes.end())
     }
 
     /// Gives the brokers of both clusters their ids, once it is known which ones clients see first.

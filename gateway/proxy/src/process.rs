@@ -171,7 +171,10 @@ fn instance_of(
         }),
         addresses,
         has_sasl: source.sasl.is_some(),
-        memory: Memory::new(settings.largest_request(), settings.memory_bytes),
+        memory: Memory::new(
+            settings.largest_request()..=settings.max_request_bytes.unwrap_or(settings.memory_bytes / 2),
+            settings.memory_bytes,
+        ),
         usage: Default::default(),
         counters: Default::default(),
         traffic: Traffic::new(Agreement::new(name.clone(), aliases, options.assume, may_read)),

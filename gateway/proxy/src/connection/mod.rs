@@ -39,8 +39,8 @@ use responses::Responses;
 const LOGIN_LIMIT: Duration = Duration::from_secs(30);
 /// For a connection without a request, and for a peer that reads nothing. It is Kafka's default for `connections.max.idle.ms`.
 const IDLE_LIMIT: Duration = Duration::from_secs(600);
-/// The largest frame before a login. An OAuth token with many claims has about a tenth of this.
-const LOGIN_BYTES: usize = 128 << 10;
+/// The largest frame before a login. It is Kafka's default for `sasl.server.max.receive.size`.
+const LOGIN_BYTES: usize = 512 << 10;
 /// The most requests of one connection that wait for their responses.
 const MOST_IN_FLIGHT: usize = 128;
 /// How long a connection has for its last responses after a switch, and then for closing.
@@ -174,7 +174,7 @@ impl Accepted<'_> {
             }
         };
         let memory = &self.instance.memory;
-        let frames = Frames::new(reader, memory.max_request_bytes, Arc::clone(&memory.logins));
+        let frames = Frames::new(reader, self.instance.largest_request(), Arc::clone(&memory.logins));
         Ok(Client { frames, outbox: Outbox::new(writer), certified })
     }
 

@@ -41,7 +41,7 @@ keys! {
             shutdown_delay_ms: u64 = 0, range: 0..=600_000, example: "10000";
             /// Most client connections of one instance. Each needs two open files.
             max_connections: usize = 20_000, range: 1..=1_000_000, example: "50000";
-            /// Largest request of a client. If you do not set it, it is 100 MiB as in Kafka, or half of `memory_bytes` if that is less.
+            /// Largest request of a client. If you do not set it, it is 100 MiB, or what both clusters accept if that is more, up to half of `memory_bytes`.
             max_request_bytes: Option<usize> = None, range: 65_536..=1_073_741_824, example: "209715200";
             /// Memory for requests and responses above 16 KiB, half for each.
             memory_bytes: usize = 512 << 20, range: 33_554_432..=1_099_511_627_776, example: "1073741824";
@@ -118,7 +118,7 @@ impl Gateway {
         Some(ids)
     }
 
-    /// The effective value of `max_request_bytes`.
+    /// The effective value of `max_request_bytes`, unless the brokers accept more.
     pub fn largest_request(&self) -> usize {
         self.max_request_bytes.unwrap_or(KAFKA_MAX_REQUEST_BYTES.min(self.memory_bytes / 2))
     }
