@@ -184,11 +184,18 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
     /// Length of the next frame, where so much was read.
     fn announced(&self) -> io::Result<Option<usize>> {
         let Some(announced) = self.buffer.first_chunk::<LENGTH>() else { return Ok(None) };
-        let announced = i32::from_be_bytes(*announced);
+        let (start, announced) = (announced, i32::from_be_bytes(*announced));
         let length = usize::try_from(announced).ok().filter(|length| self.allowed.contains(length));
         if length.is_none() {
-            let reason =
-                format!("invalid request size of {announced} bytes (the maximum is {})", self.allowed.end());
+            let reason = other_protocol(start).map_or_else(
+                || {
+                    format!(
+                        "invalid request size of {announced} bytes (the maximum is {})",
+                        self.allowed.end()
+                    )
+                },
+                str::to_owned,
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         Ok(length)
@@ -245,6 +252,20 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
             }
         }
         std::future::pending().await
+    }
+}
+
+/// The commonest mistakes of a setup, by the bytes that stand in place of a length.
+fn other_protocol(start: &[u8; LENGTH]) -> Option<&'static str> {
+    match start {
+        [0x16, 3, ..] => Some("the peer has begun a TLS handshake, but this listener does not use TLS"),
+        b"PROX" | b"\r\n\r\n" => {
+            Some("the peer has sent a PROXY protocol header, which this listener does not expect from it")
+        }
+        b"GET " | b"HEAD" | b"POST" => {
+            Some("the peer has sent an HTTP request, but this is a Kafka listener")
+        }
+        _ => None,
     }
 }
 
@@ -305,6 +326,20 @@ mod tests {
             let bytes = length.to_be_bytes();
             let error = frames(&bytes).next().await.expect_err("refused");
             assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{length}");
+        }
+    }
+
+    #[tokio::test]
+    async fn another_protocol_is_named() {
+        let starts: [(&[u8], _); 4] = [
+            (b"\x16\x03\x01\x06", "TLS"),
+            (b"PROXY TCP4", "PROXY"),
+            (b"\r\n\r\n\0", "PROXY"),
+            (b"GET /", "HTTP"),
+        ];
+        for (bytes, name) in starts {
+            let error = frames(bytes).next().await.expect_err("refused");
+            assert!(error.to_string().contains(name), "{error}");
         }
     }
 
