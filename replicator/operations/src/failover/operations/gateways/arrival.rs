@@ -1,11 +1,14 @@
-//! Describes the topics of the side at which the clients of a gateway arrive. The other side is not asked.
+//! Describes the topics of the side at which the clients of a gateway arrive. It can do without the other side.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use strait_failover::gateways::Arrival;
-use strait_failover::operation::Side;
+use strait_failover::operation::{OperationKind, Side};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::state_topic::Isolation;
+use strait_wire::ids::Uuid;
+use tokio::time::timeout;
 
 use crate::failover::gateway::unfit_topics;
 use crate::failover::operations::directives::Directives;
@@ -13,6 +16,19 @@ use crate::failover::operations::outcome::NotDone;
 use crate::failover::operations::progress::{available_ends, newest_positions};
 use crate::failover::operations::steps::Steps;
 use crate::failover::way_back::with_moved_topics;
+
+/// Clients are waiting.
+const LISTING_LIMIT: Duration = Duration::from_secs(2);
+
+/// The topic ids at the side that a planned move leaves. Kafka's own topics have no positions, and those of a new topic may not be stored yet.
+async fn ids_at(steps: &Steps, side: Side) -> Option<BTreeMap<String, Uuid>> {
+    if steps.asked.kind == OperationKind::Failover {
+        return None;
+    }
+    let listed = async { steps.cluster(side).await.ok()?.refresh(None).await.ok() };
+    let metadata = timeout(LISTING_LIMIT, listed).await.ok()??;
+    Some(metadata.topics.iter().map(|(name, topic)| (name.clone(), topic.id)).collect())
+}
 
 /// The arrival at `side`, without any clients that are carried across. It is a cut if that side has stopped copying, and its offsets
 /// have yet to jump.
@@ -33,13 +49,13 @@ pub(super) async fn describe(
             .map(|((topic, _), position)| (topic, position.source_topic_id))
             .collect()
     };
-    let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
-    let topics = metadata
-        .topics
-        .iter()
-        .filter(|(name, _)| source_ids.contains_key(*name) || before.topics.contains_key(*name));
+    let (metadata, old_ids) = tokio::join!(cluster.refresh(None), ids_at(steps, side.other()));
+    let metadata = metadata.map_err(|error| NotDone::at_cluster(&alias, &error))?;
+    let old_id =
+        |name: &String| old_ids.as_ref().and_then(|ids| ids.get(name)).or(source_ids.get(name)).copied();
+    let topics = metadata.topics.iter().map(|(name, topic)| (name, topic.id, old_id(name)));
     let mut arrival =
-        before.next(topics.map(|(name, topic)| (name, topic.id, source_ids.get(name).copied())));
+        before.next(topics.filter(|(name, _, old)| old.is_some() || before.topics.contains_key(*name)));
 
     // A way back that has never run selects fewer topics than have equal offsets, so either flow can vouch for one.
     arrival.with_other_offsets = usage.topics.into_keys().collect();
