@@ -158,7 +158,7 @@ impl Intake<'_> {
             Entry::Closed(batch) => Some(batch),
             Entry::Legacy(_) => None,
         });
-        replicator.note_batches(fetch_offset, closed);
+        replicator.note_batches(fetch_offset, closed, rewriter.left_out());
         rewriter.begin_fetch(AbortedTransactions::of(data));
         let of_topic = *rewriter.rules();
         if let Some(bytes) = self.largest_batch.filter(|bytes| *bytes < of_topic.target_max_message_bytes) {

@@ -79,8 +79,8 @@ pub use partition::{
     Progress, RefusedRecord, RequestRoom, Settings, UnansweredRequests, Wants, WriteRules, old_after_ms,
 };
 pub use position::{
-    Beyond, EmptiedTarget, Fingerprint, Layout, LogExtent, NoticedLoss, Position, Sequence, Sequences,
-    TargetEnd, TargetFingerprint, WrittenBatch, beyond,
+    Beyond, EmptiedTarget, Fingerprint, Layout, LogExtent, NoticedLoss, Position, ProducerRun, ProducerRuns,
+    Sequence, Sequences, TargetEnd, TargetFingerprint, WrittenBatch, beyond,
 };
 pub(crate) use position::{Truncation, TruncationKind};
 pub use provenance::{

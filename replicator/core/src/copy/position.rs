@@ -8,6 +8,8 @@ mod fingerprint;
 mod layout;
 // A loss at which the partition has stopped.
 mod noticed_loss;
+// How far the source's producers had come.
+mod source_producers;
 // The form in which the state topic keeps a position.
 mod stored;
 
@@ -24,6 +26,8 @@ pub use fingerprint::{Fingerprint, TargetFingerprint};
 pub use layout::Layout;
 pub use noticed_loss::NoticedLoss;
 pub(crate) use noticed_loss::{Truncation, TruncationKind};
+pub(super) use source_producers::SourceProducers;
+pub use source_producers::{ProducerRun, ProducerRuns};
 
 /// A sequence number of an idempotent producer: counts records, wraps from 2^31 - 1 to 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -137,6 +141,8 @@ pub struct Position {
     pub alignment: Option<Alignment>,
     /// The newest part of the offset map, where the position is stored or was.
     pub map: Bytes,
+    /// With equal offsets: how far the source's producers had come, where the position is stored.
+    pub producers: ProducerRuns,
 }
 
 impl Position {
@@ -162,6 +168,7 @@ impl Position {
             emptied: None,
             alignment: None,
             map: Bytes::new(),
+            producers: ProducerRuns::default(),
         }
     }
 

@@ -10,7 +10,7 @@ use super::partition::{BatchOutcome, Delivery, PartitionReplicator, Settings};
 use super::position::{Position, Sequences, TargetEnd};
 use super::route::Route;
 use super::slot::PartitionSlot;
-use crate::rewrite::Prepared;
+use crate::rewrite::{LeftOut, Prepared};
 
 /// The producer id of the flow.
 pub(super) const OWN: i64 = 7;
@@ -113,7 +113,7 @@ pub(super) fn respond(replicator: &mut PartitionReplicator, log: &[Prepared]) {
     let Some(offset) = replicator.fetch_offset() else { return };
     let batches = Vec::from_iter(log.iter().filter_map(Prepared::batch).cloned());
     let Some(from) = replicator.admit_response(&response(&batches, offset), true) else { return };
-    replicator.note_batches(from, batches.iter());
+    replicator.note_batches(from, batches.iter(), &LeftOut::default());
     let items = Vec::from_iter(log.iter().filter(|item| item.source_next > from).cloned());
     let next = items.last().map_or(from, |last| last.source_next);
     replicator.on_fetched(items, next);

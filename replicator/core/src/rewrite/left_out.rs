@@ -23,7 +23,7 @@ impl LeftOut {
         self.0.iter().any(|(begin, end)| *begin <= first && last <= *end)
     }
 
-    pub(super) fn touches(&self, first: i64, last: i64) -> bool {
+    pub(crate) fn touches(&self, first: i64, last: i64) -> bool {
         self.0.iter().any(|(begin, end)| *begin <= last && first <= *end)
     }
 }

@@ -8,8 +8,8 @@ use strait_wire::ids::Uuid;
 use super::StateRecordError;
 use super::codec::{Reader, Writer};
 use crate::copy::{
-    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, TargetFingerprint,
-    Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, ProducerRuns,
+    TargetFingerprint, Truncation, TruncationKind,
 };
 use crate::offset_map::OffsetMap;
 
@@ -52,6 +52,7 @@ pub struct StoredPosition {
     pub emptied: Option<EmptiedTarget>,
     /// It is boxed because readers keep many positions, and few have one.
     pub alignment: Option<Box<Alignment>>,
+    pub producers: ProducerRuns,
 }
 
 impl StoredPosition {
@@ -108,6 +109,7 @@ impl StoredPosition {
             out.i64(emptied.end());
         });
         out.option(self.alignment.as_deref(), write_alignment);
+        out.bytes(self.producers.bytes());
     }
 
     pub(super) fn read(input: &mut Reader<'_>) -> Result<Self, StateRecordError> {
@@ -147,6 +149,7 @@ impl StoredPosition {
                 })
             })?,
             alignment: input.option(read_alignment)?.map(Box::new),
+            producers: ProducerRuns::from_bytes(input.bytes()?),
         })
     }
 }

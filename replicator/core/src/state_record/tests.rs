@@ -8,8 +8,8 @@ use strait_wire::ids::Uuid;
 use super::*;
 use crate::acl_plan::{AclOrigin, Operation, Permission, TopicAcl, TopicPattern};
 use crate::copy::{
-    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, TargetFingerprint,
-    Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, ProducerRuns,
+    TargetFingerprint, Truncation, TruncationKind,
 };
 use crate::principal_plan::{ClientQuota, EntityName, Principal, QuotaEntity, ScramMechanism, ScramUser};
 use crate::topic_origin::ClusterTopic;
@@ -57,6 +57,7 @@ fn position_value() -> Value {
             last_copy: Some(13),
             left_position: Some(LeftPosition { source_offset: 14, sequence: 15 }),
         })),
+        producers: ProducerRuns::from_bytes(&[0x12]),
     })
 }
 
@@ -218,7 +219,8 @@ fn values_have_golden_bytes() {
                 + "0100000000000000080000000000000009"
                 + "0001000000000000000a000000000000000b000000000000000c"
                 + "01000000000000000d"
-                + "01000000000000000e0000000f",
+                + "01000000000000000e0000000f"
+                + "0112",
         ),
         (
             Value::Loss { reason: "recreated".to_owned(), last_offset: -1, at_ms: 5, is_accepted: false },

@@ -21,6 +21,7 @@ impl Position {
             target_offset: self.target_offset,
             sequences: sequences.collect(),
             map: self.map.clone(),
+            producers: self.producers.clone(),
             remote_topic: self.remote_topic.clone(),
             fingerprint: self.fingerprint.map(Box::new),
             target_fingerprint: self.target_fingerprint,
@@ -63,6 +64,7 @@ impl Position {
             emptied: stored.emptied,
             alignment: stored.alignment.as_deref().cloned(),
             map: stored.map.clone(),
+            producers: stored.producers.clone(),
         }
     }
 }

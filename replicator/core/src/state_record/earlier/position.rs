@@ -6,7 +6,8 @@
 use bytes::Bytes;
 
 use crate::copy::{
-    Alignment, EmptiedTarget, LateRange, Layout, LeftPosition, NoticedLoss, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, LateRange, Layout, LeftPosition, NoticedLoss, ProducerRuns, Truncation,
+    TruncationKind,
 };
 use crate::state_record::codec::Reader;
 use crate::state_record::{StateRecordError, StoredPosition};
@@ -47,6 +48,7 @@ pub(in crate::state_record) fn position(input: &mut Reader<'_>) -> Result<Stored
         noticed_loss: fields.noticed_loss(),
         emptied: fields.emptied(),
         alignment: fields.has("#same").then(|| Box::new(fields.alignment())),
+        producers: ProducerRuns::default(),
     })
 }
 

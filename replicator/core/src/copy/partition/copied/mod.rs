@@ -8,7 +8,7 @@ mod truncated_target;
 use super::continuity::Fetched;
 use super::rules::Delivery;
 use crate::copy::identity::Identity;
-use crate::copy::position::{Position, Sequences, TargetEnd, Truncation};
+use crate::copy::position::{Position, Sequences, SourceProducers, TargetEnd, Truncation};
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
 use crate::rewrite::{Prepared, SourceRun};
 
@@ -35,6 +35,7 @@ pub(super) struct Copied {
     /// Source and target offset of the newest record that is known to be at the target.
     last_record: Option<(i64, i64)>,
     pub(super) fetched: Fetched,
+    pub(super) producers: SourceProducers,
     /// The source offset behind the newest record at the target, or that of a position that was stored since. A stored position may be
     /// as early as this, so the layout must hold from here on.
     records_end: i64,
@@ -43,7 +44,7 @@ pub(super) struct Copied {
 }
 
 impl Copied {
-    pub(super) fn new(position: Position, adopts_sequences: bool) -> Self {
+    pub(super) fn new(mut position: Position, adopts_sequences: bool) -> Self {
         Self {
             map: map_of(&position),
             adopts_sequences,
@@ -55,6 +56,7 @@ impl Copied {
             is_shifted: position.target_offset > position.source_offset,
             last_record: None,
             fetched: Fetched::default(),
+            producers: SourceProducers::restore(&std::mem::take(&mut position.producers)),
             records_end: position.source_offset,
             repeated: 0,
             position,
@@ -113,6 +115,7 @@ impl Copied {
     pub(super) fn on_moved(&mut self) {
         self.is_changed = true;
         self.fetched.follow(&mut self.position);
+        self.producers.on_copied(self.position.source_offset);
         if std::mem::take(&mut self.is_map_broken) {
             self.restart_map();
         }

@@ -6,7 +6,7 @@ use super::super::rules::{Delivery, Rules};
 use super::Copied;
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, beyond};
+use crate::copy::position::{Beyond, Position, Sequence, Sequences, SourceProducers, TargetEnd, beyond};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
 
@@ -20,10 +20,11 @@ impl Copied {
         self.position.noticed_loss.kept_end()
     }
 
-    /// Forgets all signs of a loss at the target, because the position no longer follows the records that they refer to.
+    /// Forgets all signs of a loss at the target, and the source's producers, because the position no longer follows those records.
     pub(super) fn forget_target_loss(&mut self) {
         let loss = &mut self.position.noticed_loss;
         (loss.lost_from, loss.short_end, self.position.target_fingerprint) = (None, None, None);
+        self.producers = SourceProducers::default();
     }
 
     /// Remembers where the remote partition ended after a loss.

@@ -189,7 +189,8 @@ impl PartitionReplicator {
 
     /// The position as it is stored, and chunks of its map that must be stored before it.
     pub fn position_to_store(&mut self) -> (Position, Vec<SealedChunk>) {
-        self.copied.position_to_store()
+        let (position, chunks) = self.copied.position_to_store();
+        (Position { producers: self.copied.producers.store(self.rules.old_before_ms), ..position }, chunks)
     }
 
     /// What was stored of the position is lost: it counts as changed.

@@ -11,7 +11,7 @@ use crate::copy::partition::outcome::Interruption;
 use crate::copy::partition::read_back::{Subject, TargetRead};
 use crate::copy::position::{Fingerprint, TargetFingerprint, Truncation};
 use crate::copy::state::PartitionState;
-use crate::rewrite::AbortedTransactions;
+use crate::rewrite::{AbortedTransactions, LeftOut};
 
 /// A probe is given up after so many turns without a batch, because tiered storage may never return it.
 const MOST_PROBE_TURNS: u32 = 300;
@@ -150,8 +150,14 @@ impl PartitionReplicator {
     pub(crate) fn note_batches<'a>(
         &mut self,
         fetch_offset: i64,
-        batches: impl Iterator<Item = &'a ClosedBatch>,
+        batches: impl Iterator<Item = &'a ClosedBatch> + Clone,
+        left_out: &LeftOut,
     ) {
+        if self.keeps_offsets() {
+            let headers = batches.clone().map(ClosedBatch::header);
+            let whole = headers.filter(|header| !left_out.touches(header.base_offset, header.last_offset()));
+            self.copied.producers.on_fetched(fetch_offset, whole);
+        }
         self.copied.fetched.extend(fetch_offset, batches);
     }
 

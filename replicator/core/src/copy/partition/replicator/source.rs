@@ -4,7 +4,7 @@ use super::PartitionReplicator;
 use crate::copy::partition::continuity::Proof;
 use crate::copy::partition::intake::take_in;
 use crate::copy::partition::rules::Delivery;
-use crate::copy::position::{Truncation, TruncationKind};
+use crate::copy::position::{SourceProducers, Truncation, TruncationKind};
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Poison, Prepared};
 
@@ -61,6 +61,7 @@ impl PartitionReplicator {
         if log_start <= fetch_offset || !self.is_idle() {
             return None;
         }
+        self.copied.producers = SourceProducers::default();
         self.event(|this| {
             let Some((mut counter, _)) = this.counter() else {
                 this.move_to(log_start);
