@@ -35,6 +35,8 @@ mod route;
 mod session;
 // What a gateway takes over from that of another pair.
 mod succession;
+// Recognizes a resent batch by its records.
+mod tails;
 // One file for each family of requests.
 mod translate;
 
@@ -47,3 +49,4 @@ pub use own_topics::OwnTopics;
 pub use request::{Incoming, Violation};
 pub use route::Route;
 pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};
+pub use tails::{Tail, TailRecords, Tails};

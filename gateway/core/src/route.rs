@@ -7,6 +7,8 @@ use strait_failover::gateways::{Arrival, Directive, Term};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 
+use crate::tails::Tails;
+
 /// Where the connections of one term lead. A switch closes these connections.
 #[derive(Debug)]
 pub struct Route {
@@ -14,6 +16,7 @@ pub struct Route {
     cluster: String,
     shown_cluster_id: Option<String>,
     pub(crate) arrival: Arrival,
+    pub tails: Tails,
     real_ids: BTreeMap<Uuid, Uuid>,
     /// The name and the shown id, by the real id.
     by_real_id: BTreeMap<Uuid, (String, Uuid)>,
@@ -33,6 +36,7 @@ impl Route {
             real_ids: topics().map(|(_, ids)| (ids.shown, ids.real)).collect(),
             by_real_id: topics().map(|(name, ids)| (ids.real, (name.clone(), ids.shown))).collect(),
             readable: Mutex::default(),
+            tails: Tails::default(),
             arrival,
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use strait_failover::gateways::{Offer, Used};
+use strait_failover::gateways::{Offer, SEQUENCES_MS, Used};
 use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
 
@@ -15,6 +15,7 @@ use crate::markers::Markers;
 use crate::own_topics::OwnTopics;
 use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::route::Route;
+use crate::tails::Tail;
 use crate::{held_change, refusal, translate};
 
 /// A connection remembers this many first batches, and this many bytes of names. Beyond that it forgets them, and does some work again.
@@ -24,8 +25,6 @@ const MOST_NOTED_BYTES: usize = 256 << 10;
 const NOTE_BYTES: usize = 64;
 /// A broker that refuses a Produce with `acks=0` closes the connection within this time.
 const UNANSWERED_MS: i64 = 1_000;
-/// Clients have given up the batches from before a switch by then. Later, a broker may also have forgotten an idle producer.
-const SEQUENCES_MS: i64 = 300_000;
 
 /// What a session needs to know when it begins.
 #[derive(Clone, Debug)]
@@ -103,6 +102,7 @@ pub struct Session {
     proven: BTreeSet<ProducerPlace>,
     /// The batches of the next request that the gateway refuses. `None` once the sequences of the last switch no longer count.
     pub(crate) overtaking: Option<BTreeSet<EarlyBatch>>,
+    pub(crate) unread_tails: Vec<Tail>,
     noted: BTreeSet<Noted>,
     noted_bytes: usize,
     news: Vec<Noted>,
@@ -167,6 +167,7 @@ impl Session {
             news: Vec::new(),
             unanswered: Default::default(),
             overtaking: None,
+            unread_tails: Vec::new(),
             now_ms: 0,
         }
     }
@@ -205,6 +206,11 @@ impl Session {
             && now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS;
         self.overtaking = is_recent.then(BTreeSet::new);
         if is_recent { translate::early_batches(incoming, self) } else { Ok(Vec::new()) }
+    }
+
+    /// The tails that the caller must read before it passes on the request that has arrived.
+    pub fn take_unread_tails(&mut self) -> Vec<Tail> {
+        std::mem::take(&mut self.unread_tails)
     }
 
     pub fn on_overtaking(&mut self, batches: impl IntoIterator<Item = EarlyBatch>) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_client::{ClientConfig, ClientError, Cluster};
 use strait_failover::gateways::Offer;
-use strait_gateway_core::{Addresses, BrokerIds, EarlyBatch, Numbering, OwnTopics};
+use strait_gateway_core::{Addresses, BrokerIds, EarlyBatch, Numbering, OwnTopics, Tail, Tails};
 use strait_wire::codec::Message;
 use strait_wire::message::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::watch;
@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use crate::instance::lock;
+use crate::tails::TailReader;
 
 /// A client is waiting.
 const DESCRIBE_LIMIT: Duration = Duration::from_secs(2);
@@ -38,6 +39,7 @@ pub(crate) struct Brokers {
     cluster: Mutex<Option<Cluster>>,
     /// When the last listing on behalf of a client began.
     searched_at: tokio::sync::Mutex<Option<Instant>>,
+    tail_reader: TailReader,
 }
 
 /// What the cluster has last said.
@@ -68,6 +70,7 @@ impl Brokers {
             addresses: watch::Sender::default(),
             cluster: Mutex::default(),
             searched_at: None.into(),
+            tail_reader: TailReader::new(),
         }
     }
 
@@ -171,6 +174,12 @@ impl Brokers {
                 .is_some_and(|producers| producers.iter().all(|one| one.producer_id != batch.producer_id))
         });
         batches
+    }
+
+    /// Returns whether the request that needs the `wanted` tails may go on.
+    pub(crate) async fn read_tails(&self, tails: &Tails, wanted: &[Tail]) -> bool {
+        let cluster = lock(&self.cluster).clone();
+        self.tail_reader.read_all(cluster, tails, wanted).await
     }
 
     /// What all brokers that answer support.

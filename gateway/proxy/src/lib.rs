@@ -18,6 +18,8 @@ mod listener;
 mod metrics;
 // Starts and stops everything.
 mod process;
+// Reads the last copies before a failover.
+mod tails;
 // TLS towards clients.
 mod tls;
 // What this instance's clients have used.

@@ -6,6 +6,8 @@ mod fuzz;
 mod kafka_3;
 // What some libraries need at a switch.
 mod libraries;
+// Batches that are sent again after a failover.
+mod resent;
 // The cluster that clients see.
 mod shown;
 

@@ -1,11 +1,11 @@
-//! Produce. Only the 61-byte header of a batch is read, and only a producer's id, epoch and sequence are changed.
+//! Produce. Only a producer's id, epoch and sequence are changed, and a batch is opened only to look for it in a [tail](crate::tails).
 //!
 //! A broker that does not know a producer accepts any sequence, so the gateway keeps the order of a producer from an earlier term itself:
 //!
 //! - Its first batch goes alone, and a refusal ends the connection. Otherwise the broker could accept the second instead.
-//! - After a planned switch, a batch that the old cluster had written is answered as a duplicate. Clients take that for an
-//!   acknowledgement, so an earlier sequence with new records is refused instead, as the old cluster would have refused it.
-//! - A batch that is ahead of the next one is refused until the broker knows the producer.
+//! - A batch that this cluster has as a copy is answered as a duplicate. Clients take that for an acknowledgement.
+//! - After a planned switch, an earlier sequence with new records is refused, as the old cluster would have refused it. So is a batch
+//!   that is ahead of the next one, until the broker knows the producer. After a failover, the batches before it may be lost.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +25,7 @@ use super::{Call, Outcome};
 use crate::refusal::{Refusable, refused_partition};
 use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::session::{Action, EarlyBatch, Expected, Noted, ProducerPlace, Reply, Session};
+use crate::tails::Tail;
 
 /// Sequences wrap around, so one counts as earlier if it is at most this far behind.
 const LONGEST_RETRY: i32 = 1 << 20;
@@ -81,36 +82,67 @@ fn batch_of(partition: &PartitionProduceData) -> Option<ClosedBatch> {
     ClosedBatch::new(partition.records.as_ref()?.slices.first()?.clone()).ok()
 }
 
-/// How a batch without a transaction relates to the last one that the old cluster has written.
+/// How a batch without a transaction relates to those that were written before the switch.
 enum Order {
     NextOrUnknown,
     Written,
     /// It reuses sequences for records that were not written.
     Reused,
     Ahead(EarlyBatch),
+    /// It may be in one of these tails, behind so many records of its producer.
+    Doubted(Vec<(Tail, usize)>),
 }
 
 /// `topic` has the cluster's id.
 fn order_of(header: &BatchHeader, (topic, partition): (&TopicProduceData, i32), session: &Session) -> Order {
     let (route, shown) = (&session.route, (header.producer_id, header.producer_epoch));
-    let name = route.topic_name(&topic.name, topic.topic_id);
-    let last = route
-        .arrival
-        .last_batch(shown, name, partition)
-        .filter(|_| session.overtaking.is_some() && !header.attributes.is_transactional());
-    let Some(last) = last else { return Order::NextOrUnknown };
-    match last.sequence.wrapping_sub(header.base_sequence) & i32::MAX {
-        i32::MAX => Order::NextOrUnknown,
-        behind @ ..LONGEST_RETRY => match behind.cmp(&header.last_offset_delta) {
-            Ordering::Less => Order::Reused,
-            Ordering::Greater if has_no_sequence(header, last) => Order::Reused,
-            Ordering::Equal | Ordering::Greater => Order::Written,
-        },
-        _ => Order::Ahead(EarlyBatch {
-            topic: name.into(),
-            partition,
-            producer_id: route.term.real_producer(shown.0),
-        }),
+    let is_earlier = Term::of_producer(shown.0).is_some_and(|issued| issued < route.term);
+    if session.overtaking.is_none() || !is_earlier || header.attributes.is_transactional() {
+        return Order::NextOrUnknown;
+    }
+    let (name, producer_id) =
+        (route.topic_name(&topic.name, topic.topic_id), route.term.real_producer(shown.0));
+    if let Some(last) = route.arrival.last_batch(shown, name, partition) {
+        return match records_behind(header, last) {
+            i32::MAX => Order::NextOrUnknown,
+            ..LONGEST_RETRY if is_repeat(header, last) => Order::Written,
+            ..LONGEST_RETRY => Order::Reused,
+            _ => Order::Ahead(EarlyBatch { topic: name.into(), partition, producer_id }),
+        };
+    }
+    let (mut tails, mut earlier) = (Vec::new(), header.base_sequence.max(0));
+    for copied in &route.arrival.copied {
+        earlier = match copied.run(shown, name, partition) {
+            None if copied.may_lack_runs(name, partition) => 0,
+            None => earlier,
+            Some((last, records)) => match records_behind(header, last) {
+                behind @ ..LONGEST_RETRY if behind < records && is_repeat(header, last) => {
+                    return Order::Written;
+                }
+                behind => i32::MAX - behind,
+            },
+        };
+        let needed = i64::from(earlier) + i64::from(header.records_count);
+        let tail = copied.tail(name, partition).filter(|tail| needed <= tail.end.saturating_sub(tail.start));
+        tails.extend(tail.map(|tail| (Tail::new(name, partition, tail), earlier.unsigned_abs() as usize)));
+    }
+    // The broker has accepted a batch that was not copied, so the later ones were not copied either.
+    let is_proven =
+        || session.is_proven(&(producer_id, topic.name.as_str().into(), topic.topic_id, partition));
+    if tails.is_empty() || is_proven() { Order::NextOrUnknown } else { Order::Doubted(tails) }
+}
+
+/// How far the first sequence of a batch is behind the `last` one. That of the next batch is `i32::MAX`.
+fn records_behind(header: &BatchHeader, last: LastBatch) -> i32 {
+    last.sequence.wrapping_sub(header.base_sequence) & i32::MAX
+}
+
+/// Whether a batch that begins at or before the `last` sequence has only records that were written.
+fn is_repeat(header: &BatchHeader, last: LastBatch) -> bool {
+    match records_behind(header, last).cmp(&header.last_offset_delta) {
+        Ordering::Less => false,
+        Ordering::Equal => true,
+        Ordering::Greater => !has_no_sequence(header, last),
     }
 }
 
@@ -121,24 +153,29 @@ fn has_no_sequence(header: &BatchHeader, last: LastBatch) -> bool {
 }
 
 /// The batches of a request that are ahead, from producers of which this connection does not know that the broker has accepted any.
-pub(crate) fn early_batches(incoming: &Incoming, session: &Session) -> Result<Vec<EarlyBatch>, Violation> {
-    let mut early = BTreeSet::new();
+/// Also notes the tails that the request needs.
+pub(crate) fn early_batches(
+    incoming: &Incoming,
+    session: &mut Session,
+) -> Result<Vec<EarlyBatch>, Violation> {
+    let (mut early, mut unread) = (BTreeSet::new(), BTreeSet::new());
     for mut topic in incoming.body::<ProduceRequest>()?.topic_data {
         session.route.real_topic_id(&mut topic.topic_id);
         for partition in &topic.partition_data {
-            if let Some(Order::Ahead(batch)) =
-                batch_of(partition).map(|batch| order_of(batch.header(), (&topic, partition.index), session))
-                && !session.is_proven(&(
-                    batch.producer_id,
-                    topic.name.as_str().into(),
-                    topic.topic_id,
-                    partition.index,
-                ))
+            let place =
+                |producer_id| (producer_id, topic.name.as_str().into(), topic.topic_id, partition.index);
+            match batch_of(partition)
+                .map(|batch| order_of(batch.header(), (&topic, partition.index), session))
             {
-                early.insert(batch);
+                Some(Order::Ahead(batch)) if !session.is_proven(&place(batch.producer_id)) => {
+                    early.insert(batch);
+                }
+                Some(Order::Doubted(tails)) => unread.extend(tails.into_iter().map(|(tail, _)| tail)),
+                _ => {}
             }
         }
     }
+    session.unread_tails = unread.into_iter().filter(|tail| session.route.tails.is_unread(tail)).collect();
     Ok(early.into_iter().collect())
 }
 
@@ -173,6 +210,11 @@ fn translate_topic(
             (Standing::Left, Some(_)) => Err(*found.refusal.insert(ErrorCode::UNKNOWN_PRODUCER_ID)),
             (Standing::Left, None) => match order_of(header, (topic, partition.index), session) {
                 Order::Written => Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER),
+                Order::Doubted(tails)
+                    if tails.iter().any(|(tail, earlier)| route.tails.has_copy(tail, &batch, *earlier)) =>
+                {
+                    Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER)
+                }
                 Order::Reused => Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
                 Order::Ahead(early)
                     if session.overtaking.as_ref().is_some_and(|all| all.contains(&early)) =>

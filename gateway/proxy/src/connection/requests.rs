@@ -163,6 +163,17 @@ impl<'a> Requests<'a> {
             let overtaking = Box::pin(instance.brokers_of(&self.link.route.0).unknown_producers(early)).await;
             self.session(|session| session.on_overtaking(overtaking));
         }
+        let (unread, route) = (self.session(Session::take_unread_tails), &self.link.route.0);
+        if !unread.is_empty() {
+            self.flush().await?;
+            if !Box::pin(instance.brokers_of(route).read_tails(&route.tails, &unread)).await {
+                return Err(Closed::new(
+                    Reason::Broker,
+                    "failed to read the last copies before the failover",
+                )
+                .into());
+            }
+        }
         // Room for the response comes first, so that nothing waits between the look at the gate and the write.
         let room = self.owing.clone().reserve_owned().await.map_err(|_| Closed::BY_CLIENT)?;
         let write = match self.try_admit(&incoming) {

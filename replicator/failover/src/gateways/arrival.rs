@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_wire::ids::Uuid;
 
-use super::Term;
+use super::{CopiedBatches, SEQUENCES_MS, Term};
 use crate::Offsets;
 
 /// A consumer that has been idle across more failovers than this is not told of the earlier ones.
 const REMEMBERED_FAILOVERS: usize = 2;
+/// A producer that has been without a response across more switches than this may double its batch.
+const REMEMBERED_SWITCHES: usize = 8;
 
 /// By the producer id that clients have: the epoch, the last sequence and the timestamp of the last batch that the old cluster has written.
 type LastBatches = BTreeMap<i64, (i16, i32, i64)>;
@@ -31,6 +33,8 @@ pub struct Arrival {
     sequences: BTreeMap<String, BTreeMap<i32, LastBatches>>,
     /// When those were read.
     pub sequences_at_ms: i64,
+    /// What is known of the batches before a failover, and before the switches of the last minutes. The oldest come first.
+    pub copied: Vec<CopiedBatches>,
     /// By transactional id.
     pub transactions: BTreeMap<String, CarriedTransaction>,
     /// The timeouts of the transactional ids that were not carried across.
@@ -126,10 +130,11 @@ impl Arrival {
         &mut self,
         term: Term,
         (id, epoch): Producer,
-        (topic, partition): &crate::Place,
+        place @ (topic, partition): &crate::Place,
         last: LastBatch,
     ) {
         if let Some(shown) = term.producer_behind(id) {
+            self.copied.iter_mut().for_each(|earlier| earlier.forget(shown, place));
             self.sequences
                 .entry(topic.clone())
                 .or_default()
@@ -137,6 +142,23 @@ impl Arrival {
                 .or_default()
                 .insert(shown, (epoch, last.sequence, last.timestamp));
         }
+    }
+
+    /// Takes over what the arrival `before` this one knows of batches, because a producer may have had no response ever since.
+    pub fn keep_batches_of(&mut self, before: &Self, now_ms: i64) {
+        let mut planned = CopiedBatches::new(before.sequences_at_ms);
+        for (topic, partitions) in &before.sequences {
+            for (partition, batches) in partitions {
+                let place = (topic.clone(), *partition);
+                for (id, &(epoch, sequence, timestamp)) in batches {
+                    planned.note((*id, epoch), &place, LastBatch { sequence, timestamp }, i32::MAX);
+                }
+            }
+        }
+        let all = before.copied.iter().cloned().chain((!before.sequences.is_empty()).then_some(planned));
+        self.copied = all.filter(|copied| now_ms.saturating_sub(copied.at_ms) < SEQUENCES_MS).collect();
+        self.copied.drain(..self.copied.len().saturating_sub(REMEMBERED_SWITCHES));
+        self.sequences_at_ms = now_ms;
     }
 
     /// That batch for a client's producer, if it is known.

@@ -7,6 +7,8 @@
 mod arrival;
 // Which instances an operation has to wait for.
 mod attendance;
+// Which batches of idempotent producers were copied.
+mod copied_batches;
 // What operations tell the instances.
 mod directive;
 // What each instance says about itself.
@@ -18,6 +20,7 @@ mod usage;
 
 pub use arrival::{Arrival, CarriedTransaction, Cuts, LastBatch, Producer, Seats, TopicIds};
 pub use attendance::Attendance;
+pub use copied_batches::{CopiedBatches, MOST_SEQUENCES, SEQUENCES_MS};
 pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
 pub use presence::Presence;
 pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, owner_of};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use strait_failover::gateways::Arrival;
+use strait_failover::gateways::{Arrival, CopiedBatches};
 use strait_failover::operation::{OperationKind, Side};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::state_topic::Isolation;
@@ -42,13 +42,13 @@ pub(super) async fn describe(
         (directives.newest()?.term, directives.last_arrival()?, directives.board().usage(unix_ms()));
     let (cluster, alias, flow) = (steps.cluster(side).await?, steps.alias(side)?, steps.configured_flow()?);
     let incoming = if side == Side::Target { flow.id() } else { flow.reversed().id() };
-    let source_ids: BTreeMap<_, _> = {
+    let positions: BTreeMap<_, _> = {
         let known = steps.state(&alias);
         let state = known.read(&cluster, &alias, Isolation::OutsideTransactions).await?;
-        newest_positions(&state, &incoming)
-            .map(|((topic, _), position)| (topic, position.source_topic_id))
-            .collect()
+        newest_positions(&state, &incoming).map(|(place, position)| (place, position.clone())).collect()
     };
+    let source_ids =
+        BTreeMap::from_iter(positions.iter().map(|((topic, _), position)| (topic, position.source_topic_id)));
     let (metadata, old_ids) = tokio::join!(cluster.refresh(None), ids_at(steps, side.other()));
     let metadata = metadata.map_err(|error| NotDone::at_cluster(&alias, &error))?;
     let old_id =
@@ -66,8 +66,11 @@ pub(super) async fn describe(
     let timeouts = usage.transactional_ids.into_iter().filter_map(|(id, used)| Some((id, used.timeout_ms?)));
     arrival.transaction_timeouts = timeouts.collect();
     arrival.last_uncarried = Some(term);
+    arrival.keep_batches_of(&before, unix_ms());
     if is_cut {
         let ends = available_ends(&cluster, &alias, &Vec::from_iter(arrival.topics.keys().cloned())).await?;
+        let copies = ends.iter().filter_map(|(place, end)| Some((place, positions.get(place)?, (*end)?)));
+        arrival.copied.push(CopiedBatches::at_positions(term, copies, unix_ms()));
         arrival.cut(term, ends.into_iter().filter_map(|(place, end)| Some((place, end?))).collect());
     }
     Ok(arrival)

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::{ClientError, Cluster, ErrorCode, TransactionCoordinator, TransactionDescription};
-use strait_failover::gateways::{Arrival, LastBatch, Producer, Term, Usage};
+use strait_failover::gateways::{Arrival, LastBatch, MOST_SEQUENCES, Producer, Term, Usage};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
@@ -15,8 +15,6 @@ use crate::failover::operations::progress::{Place, places_of};
 
 /// The number of transactional ids that are asked about at a time.
 const AT_ONCE: usize = 64;
-/// Clients wait while these are stored and read, and each takes about 45 bytes.
-const MOST_SEQUENCES: usize = 50_000;
 /// The states in which a transactional id has no open transaction, and all its markers are written.
 const ENDED: [&str; 4] = ["Empty", "CompleteCommit", "CompleteAbort", "Dead"];
 
