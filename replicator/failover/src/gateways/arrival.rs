@@ -177,10 +177,13 @@ impl Arrival {
         self.cuts.drain(..self.cuts.len().saturating_sub(REMEMBERED_FAILOVERS));
     }
 
-    /// Where the log that a consumer has read in a term ends today, if a failover has cut it since.
+    /// Where the log that a consumer has read in a term ends today, if a failover has cut it since. A partition that had no copy
+    /// begins again at offset 0.
     pub fn end_of(&self, term: Term, topic: &str, partition: i32) -> Option<i64> {
         let since = self.cuts.iter().filter(|cuts| cuts.after >= term);
-        since.filter_map(|cuts| cuts.ends.get(topic)?.get(&partition).copied()).min()
+        since
+            .map(|cuts| cuts.ends.get(topic).and_then(|ends| ends.get(&partition)).copied().unwrap_or(0))
+            .min()
     }
 
     /// The entry for a producer that has the ids `old` at the cluster of this arrival's `term`, and gets `real` at the next one.
@@ -282,6 +285,11 @@ mod tests {
         assert_eq!(
             [0, 1, 2, 5].map(|term| arrival.end_of(Term::new(term), "orders", 0)),
             [Some(100), Some(100), Some(900), None]
+        );
+        let uncopied = [(4, "orders", 1), (4, "fresh", 0), (5, "fresh", 0)];
+        assert_eq!(
+            uncopied.map(|(term, topic, partition)| arrival.end_of(Term::new(term), topic, partition)),
+            [Some(0), Some(0), None]
         );
     }
 

@@ -71,7 +71,8 @@ pub(super) async fn describe(
         let ends = available_ends(&cluster, &alias, &Vec::from_iter(arrival.topics.keys().cloned())).await?;
         let copies = ends.iter().filter_map(|(place, end)| Some((place, positions.get(place)?, (*end)?)));
         arrival.copied.push(CopiedBatches::at_positions(term, copies, unix_ms()));
-        arrival.cut(term, ends.into_iter().filter_map(|(place, end)| Some((place, end?))).collect());
+        // A consumer keeps its offset in a partition whose end is unknown, and the jump protects it there.
+        arrival.cut(term, ends.into_iter().map(|(place, end)| (place, end.unwrap_or(i64::MAX))).collect());
     }
     Ok(arrival)
 }
