@@ -13,6 +13,8 @@ pub(super) const FIRST_SEED: u64 = 10_000_000;
 pub(crate) const GATEWAY_FLOW: Pair = Pair { source: Site::East, target: Site::West };
 /// The topics that the gateway's clients use.
 pub(crate) const GATEWAY_TOPICS: [Topic; 2] = [Topic::Orders, Topic::Events];
+/// The group of the job that commits its offsets in transactions.
+pub(crate) const JOB_GROUP: &str = "job";
 /// After this pause, the checker expects a planned move to pass, and clients to notice nothing.
 const RECOVERY: Step = Step::Wait { seconds: 27 };
 
@@ -27,7 +29,22 @@ pub(crate) struct Gateways {
     pub(crate) west_broker_id: u16,
     pub(crate) idempotent_producers: usize,
     pub(crate) members: usize,
+    #[serde(default)]
+    pub(crate) kind_of_members: Members,
     pub(crate) has_consumer_without_group: bool,
+    #[serde(default)]
+    pub(crate) has_job: bool,
+}
+
+/// How the members of `billing` take part in their group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Members {
+    #[default]
+    Dynamic,
+    Static,
+    /// KIP-848.
+    ConsumerProtocol,
 }
 
 /// A cluster, by what it is when a step is taken. A move may have been aborted, so the drawer cannot know its name.
@@ -126,6 +143,8 @@ pub(super) fn draw(seed: u64) -> History {
         idempotent_producers: random.usize(1..=2),
         members: random.usize(1..=2),
         has_consumer_without_group: random.u8(..3) == 0,
+        kind_of_members: Members::Dynamic,
+        has_job: false,
     };
     let setup = Setup {
         flows: vec![Flow {

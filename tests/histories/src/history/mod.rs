@@ -10,7 +10,9 @@ mod story;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use gateways::{GATEWAY_FLOW, GATEWAY_TOPICS, GatewayStep, Gateways, MoveStep, Role};
+pub(crate) use gateways::{
+    GATEWAY_FLOW, GATEWAY_TOPICS, GatewayStep, Gateways, JOB_GROUP, Members, MoveStep, Role,
+};
 pub(crate) use setup::{
     Authorizer, Calls, CatchUp, Delivery, FORMER_GROUP, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User,
 };

@@ -63,6 +63,10 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| {
         history.setup.gateways.iter_mut().for_each(|gateways| gateways.has_consumer_without_group = false)
     },
+    |history| {
+        history.setup.gateways.iter_mut().for_each(|gateways| gateways.kind_of_members = Members::Dynamic)
+    },
+    |history| history.setup.gateways.iter_mut().for_each(|gateways| gateways.has_job = false),
     |history| history.setup.authorizer = Authorizer::None,
     |history| history.setup.has_acl_for_all = false,
     |history| history.setup.has_writer_at_standby = false,

@@ -106,9 +106,15 @@ impl Display for Gateways {
             "The gateway has {instances} instances, {round_trip_ms} ms from the clusters. West's broker has the id {west_broker_id}."
         )?;
         let alone = if self.has_consumer_without_group { ", a consumer without a group" } else { "" };
+        let job = if self.has_job { ", a job that commits its offsets in transactions" } else { "" };
+        let kind = match self.kind_of_members {
+            Members::Dynamic => "members",
+            Members::Static => "static members",
+            Members::ConsumerProtocol => "KIP-848 members",
+        };
         writeln!(
             f,
-            "Its clients are {idempotent_producers} idempotent producers, the transactional app-ledger{alone} and {members} members of billing."
+            "Its clients are {idempotent_producers} idempotent producers, the transactional app-ledger{alone}{job} and {members} {kind} of billing."
         )
     }
 }

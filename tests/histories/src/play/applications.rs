@@ -15,7 +15,7 @@ use super::schemas;
 use super::stage::Stage;
 use crate::check::{Circumstance, Fate, Written, acl, check_start_of_read, readable_names, written_name};
 use crate::history::{
-    Action, Authorizer, Group, Operation, Pair, Records, Site, Topic, TopicConfig, User, Write,
+    Action, Authorizer, Group, JOB_GROUP, Operation, Pair, Records, Site, Topic, TopicConfig, User, Write,
 };
 use crate::world::daemon_principal;
 
@@ -285,10 +285,10 @@ pub(super) async fn allow_transactions(stage: &Stage, site: Site) -> Result<()> 
         let mut acls = vec![acl];
         // The consumers of other histories log in as a super user.
         if stage.facts().setup.gateways.is_some() {
-            acls.push(Acl {
-                resource_type: acl::GROUP,
-                ..allow(User::App, &Group::Billing.to_string(), acl::READ)
-            });
+            let groups = [&Group::Billing.to_string(), JOB_GROUP];
+            acls.extend(
+                groups.map(|group| Acl { resource_type: acl::GROUP, ..allow(User::App, group, acl::READ) }),
+            );
         }
         admin.create_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
     }

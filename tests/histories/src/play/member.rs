@@ -12,8 +12,8 @@ use strait_wire::message::offset_commit::{
 use crate::history::Group;
 
 /// The first version with member epochs, and the last that names topics.
-const COMMIT_VERSION: i16 = 9;
-const LEAVING_EPOCH: i32 = -1;
+pub(super) const COMMIT_VERSION: i16 = 9;
+pub(super) const LEAVING_EPOCH: i32 = -1;
 
 pub(super) struct Member {
     /// To the cluster's only broker, which is the coordinator of every group.
@@ -48,27 +48,8 @@ impl Member {
     }
 
     pub(super) async fn commit(&self, consumer: &Consumer) -> Result<()> {
-        let mut topics: Vec<OffsetCommitRequestTopic> = Vec::new();
-        for partition in consumer.assignment() {
-            let Some(committed_offset) = consumer.position(&partition) else { continue };
-            if topics.last().is_none_or(|topic| topic.name != partition.0) {
-                topics.push(OffsetCommitRequestTopic { name: partition.0, ..Default::default() });
-            }
-            let offset = OffsetCommitRequestPartition {
-                partition_index: partition.1,
-                committed_offset,
-                ..Default::default()
-            };
-            topics.last_mut().expect("it was just added").partitions.push(offset);
-        }
-        let (Self { connection, heartbeat }, group) = (self, &self.heartbeat.group_id);
-        let commit = OffsetCommitRequest {
-            group_id: group.clone(),
-            member_id: heartbeat.member_id.clone(),
-            generation_id_or_member_epoch: heartbeat.member_epoch,
-            topics,
-            ..Default::default()
-        };
+        let (connection, group) = (&self.connection, &self.heartbeat.group_id);
+        let commit = commit_request(&self.heartbeat, consumer);
         for partition in connection
             .call_at(&commit, COMMIT_VERSION)
             .await?
@@ -90,5 +71,32 @@ impl Member {
             .call(&ConsumerGroupHeartbeatRequest { member_epoch: LEAVING_EPOCH, ..self.heartbeat })
             .await?;
         Ok(())
+    }
+}
+
+/// Commits the positions of a consumer for the member that sends this heartbeat.
+pub(super) fn commit_request(
+    heartbeat: &ConsumerGroupHeartbeatRequest,
+    consumer: &Consumer,
+) -> OffsetCommitRequest {
+    let mut topics: Vec<OffsetCommitRequestTopic> = Vec::new();
+    for partition in consumer.assignment() {
+        let Some(committed_offset) = consumer.position(&partition) else { continue };
+        if topics.last().is_none_or(|topic| topic.name != partition.0) {
+            topics.push(OffsetCommitRequestTopic { name: partition.0, ..Default::default() });
+        }
+        let offset = OffsetCommitRequestPartition {
+            partition_index: partition.1,
+            committed_offset,
+            ..Default::default()
+        };
+        topics.last_mut().expect("it was just added").partitions.push(offset);
+    }
+    OffsetCommitRequest {
+        group_id: heartbeat.group_id.clone(),
+        member_id: heartbeat.member_id.clone(),
+        generation_id_or_member_epoch: heartbeat.member_epoch,
+        topics,
+        ..Default::default()
     }
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use strait_client::{
-    ClientConfig, Consumer, ConsumerConfig, Delivery, Producer, ProducerConfig, ProducerError,
-    ProducerRecord, TopicPartition,
+    ClientConfig, Consumer, ConsumerConfig, ConsumerRecord, Delivery, Producer, ProducerConfig,
+    ProducerError, ProducerRecord, TopicPartition,
 };
 use strait_wire::batch::{self, DecompressionLimit};
 use tokio::sync::Notify;
@@ -26,12 +26,13 @@ use crate::world::{Lines, Reply};
 const PARTITIONS: [(Topic, i32); 3] = [(Topic::Orders, 0), (Topic::Orders, 1), (Topic::Events, 0)];
 /// That of franz-go, which is the shortest among common clients.
 const REQUEST_TIMEOUT: (&str, &str) = ("request.timeout.ms", "10000");
+pub(super) const SESSION_TIMEOUT: (&str, &str) = ("session.timeout.ms", "15000");
 /// The longest pauses between writes. Clients write seldom at rest, because the flow's work for each record takes most of the CPU.
 const PAUSE_AT_REST_MS: u64 = 5_000;
 const PAUSE_IN_HURRY_MS: u64 = 300;
 const HURRY: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(500);
-const RETRY: Duration = Duration::from_millis(200);
+pub(super) const RETRY: Duration = Duration::from_millis(200);
 
 /// What all clients share.
 pub(super) struct Clients {
@@ -80,7 +81,7 @@ impl Clients {
         drop(timeout(Duration::from_millis(fastrand::u64(..longest)), self.woken.notified()).await);
     }
 
-    fn note_incident(&self, client: &str, incident: impl Display) {
+    pub(super) fn note_incident(&self, client: &str, incident: impl Display) {
         let incident = (self.began.elapsed(), format!("{client} {incident}"));
         self.facts.borrow_mut().gateways.incidents.push(incident);
     }
@@ -250,17 +251,19 @@ impl Clients {
         Ok(Consumer::new(self.config.clone(), config)?)
     }
 
-    pub(super) async fn read_as_member(self: Rc<Self>, member: usize) -> Result<()> {
-        let group = Group::Billing.to_string();
-        let mut consumer = self.consumer(&[
-            ("group.id", &group),
-            ("isolation.level", "read_committed"),
-            ("session.timeout.ms", "15000"),
-            ("auto.commit.interval.ms", "2000"),
-        ])?;
+    pub(super) fn consumer_of(&self, group: &str, properties: &[(&str, &str)]) -> Result<Consumer> {
+        self.consumer(&[&[("group.id", group), ("isolation.level", "read_committed")], properties].concat())
+    }
+
+    /// With the classic protocol.
+    pub(super) async fn read_as_member(self: Rc<Self>, member: usize, is_static: bool) -> Result<()> {
+        let (group, instance) = (Group::Billing.to_string(), format!("instance-{member}"));
+        let mut properties = vec![SESSION_TIMEOUT, ("auto.commit.interval.ms", "2000")];
+        properties.extend(is_static.then_some(("group.instance.id", instance.as_str())));
+        let mut consumer = self.consumer_of(&group, &properties)?;
         consumer.subscribe(&[&Topic::Orders.to_string(), &Topic::Events.to_string()])?;
         while self.may_read.get() {
-            self.poll(&mut consumer, &group).await;
+            self.note_read(&group, &self.poll(&mut consumer, &group).await);
             let generation = consumer.group_metadata()?.generation_id;
             if self.generations[member].replace(generation) != generation {
                 self.note_incident(&group, format_args!("rebalanced to generation {generation}"));
@@ -273,19 +276,27 @@ impl Clients {
         let mut consumer = self.consumer(&[("isolation.level", "read_uncommitted")])?;
         consumer.assign(&PARTITIONS.map(|(topic, partition)| (topic.to_string(), partition)))?;
         while self.may_read.get() {
-            self.poll(&mut consumer, UNCOMMITTED_READER).await;
+            self.note_read(UNCOMMITTED_READER, &self.poll(&mut consumer, UNCOMMITTED_READER).await);
         }
         Ok(())
     }
 
-    async fn poll(&self, consumer: &mut Consumer, name: &str) {
-        let records = match consumer.poll(POLL).await {
-            Ok(records) => records,
+    pub(super) async fn poll(&self, consumer: &mut Consumer, name: &str) -> Vec<ConsumerRecord> {
+        match consumer.poll(POLL).await {
+            Ok(records) => {
+                // From now on, the checker expects this reader to get every record.
+                self.note_read(name, &[]);
+                records
+            }
             Err(error) => {
                 self.note_incident(name, format_args!("failed to poll: {error}"));
-                return sleep(RETRY).await;
+                sleep(RETRY).await;
+                Vec::new()
             }
-        };
+        }
+    }
+
+    pub(super) fn note_read(&self, name: &str, records: &[ConsumerRecord]) {
         let repeats = {
             let mut facts = self.facts.borrow_mut();
             let read = facts.gateways.read.entry(name.to_owned()).or_default();

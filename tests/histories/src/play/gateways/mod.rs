@@ -1,6 +1,9 @@
 //! Starts the instances of the gateway and their clients, takes the steps that concern them, and has them judged.
 
 mod clients;
+mod consumer_protocol;
+mod coordinator;
+mod job;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -21,7 +24,8 @@ use crate::check::{
     unread, unserved,
 };
 use crate::history::{
-    Disk, Fault, GATEWAY_FLOW, GatewayStep, Gateways, Move, MoveStep, Operation, Process, Role, Site, Topic,
+    Disk, Fault, GATEWAY_FLOW, GatewayStep, Gateways, JOB_GROUP, Members, Move, MoveStep, Operation, Process,
+    Role, Site, Topic,
 };
 
 /// Longer than a transaction's timeout, and a session's after it.
@@ -49,11 +53,16 @@ impl GatewayUsers {
             stage.world.run(Process::Gateway(number), Disk::Whole).await?;
         }
         let clients = Clients::new(stage, setup.members);
-        let members =
-            (0..setup.members).map(|member| spawn_local(Rc::clone(&clients).read_as_member(member)));
+        let members = (0..setup.members).map(|member| match setup.kind_of_members {
+            Members::ConsumerProtocol => {
+                spawn_local(consumer_protocol::read_as_member(Rc::clone(&clients), member))
+            }
+            kind => spawn_local(Rc::clone(&clients).read_as_member(member, kind == Members::Static)),
+        });
         let mut consumers = Vec::from_iter(members);
         consumers
             .extend(setup.has_consumer_without_group.then(|| spawn_local(Rc::clone(&clients).read_alone())));
+        consumers.extend(setup.has_job.then(|| spawn_local(job::run(Rc::clone(&clients)))));
         let is_stable =
             |_: &Stage| clients.generations.iter().all(|one| one.get() > 0 && *one == clients.generations[0]);
         let is_stable = until(stage, PATIENCE, is_stable).await?;
@@ -66,6 +75,7 @@ impl GatewayUsers {
             let facts = stage.facts();
             let sends = facts.gateways.sends.values().filter(|sent| sent.acknowledged.is_some());
             BTreeSet::from_iter(sends.map(|sent| &sent.producer)).len() == producers.len()
+                && (!setup.has_job || facts.gateways.read.get(JOB_GROUP).is_some_and(|read| !read.is_empty()))
         };
         let have_begun = is_stable && until(stage, PATIENCE, have_written).await?;
         stage.facts().gateways.incidents.retain(|(_, incident)| !incident.contains("rebalanced"));
