@@ -41,8 +41,6 @@ pub mod quota;
 pub mod connection_limits;
 // ACLs.
 pub mod acl;
-// Principals.
-pub mod sasl;
 // The name in a client's certificate.
 pub mod principal;
 // The metadata of an Apache Kafka cluster.

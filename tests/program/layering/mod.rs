@@ -25,6 +25,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-client", &["strait-wire"]),
     ("strait-gssapi", &[]),
     ("strait-login", &["strait-client", "strait-gssapi", "strait-http"]),
+    ("strait-sasl", &["strait-wire"]),
     ("strait-server", &["strait-wire"]),
     ("strait-http", &[]),
     ("strait-gateway-core", &["strait-failover", "strait-replicator-core", "strait-wire"]),
@@ -41,7 +42,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "strait-http",
         ],
     ),
-    ("strait-broker-core", &["strait-wire", "strait-wire-derive"]),
+    ("strait-broker-core", &["strait-sasl", "strait-wire", "strait-wire-derive"]),
     ("strait-broker-log", &["strait-wire"]),
     (
         "strait-broker",
@@ -49,6 +50,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "strait-broker-core",
             "strait-broker-log",
             "strait-client",
+            "strait-sasl",
             "strait-server",
             "strait-wire",
             "strait-http",
@@ -137,6 +139,7 @@ const IMPURE: &[&str] = &["tokio", "socket2", "rand", "getrandom", "futures-util
 const PURE_CRATES: &[&str] = &[
     "strait-wire",
     "strait-wire-derive",
+    "strait-sasl",
     "strait-broker-core",
     "strait-replicator-core",
     "strait-failover",

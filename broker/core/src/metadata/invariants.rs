@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use strait_sasl::scram::ScramMechanism;
 use strait_wire::metadata_record::{ClientQuotaRecord, ConfigRecord, MetadataRecord};
 
 use super::image::{
@@ -10,7 +11,6 @@ use super::image::{
 };
 use crate::features::unknown_level;
 use crate::quota::{Entity, QuotaKind};
-use crate::sasl::scram::ScramMechanism;
 use crate::topic_config::{ConfigError, TopicConfigs};
 
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use strait_broker_core::metadata::{ClusterImage, acl_binding, decode_batch};
-use strait_broker_core::sasl::scram::ScramMechanism;
+use strait_sasl::scram::ScramMechanism;
 use strait_wire::metadata_record::{
     AccessControlEntryRecord, ClientQuotaRecord, ConfigRecord, MetadataRecord, PartitionRecord,
     RegisterBrokerRecord,

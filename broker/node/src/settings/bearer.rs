@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use strait_broker_core::sasl::Mechanism;
-use strait_broker_core::sasl::jwt::JwtRules;
+use strait_sasl::Mechanism;
+use strait_sasl::jwt::JwtRules;
 
 use super::definition::{FlagKey, TextKey};
 use super::listener_keys::{

@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 use std::path::absolute;
 
-use strait_broker_core::sasl::Mechanism;
 use strait_client::{ClientConfig, SaslConfig, ScramHash, Secret, SecretSource, Security, TlsConfig, Trust};
+use strait_sasl::Mechanism;
 
 use super::broker_keys::{
     ADVERTISED_LISTENERS, BROKER_ID, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use strait_broker_core::sasl::Mechanism;
 use strait_client::{JaasError, parse_jaas};
+use strait_sasl::Mechanism;
 
 use super::bearer::BearerSettings;
 use super::broker_keys::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS;
@@ -117,7 +117,7 @@ pub(super) fn jaas_options(text: &str) -> Result<BTreeMap<String, String>, JaasE
 mod tests {
     use std::path::PathBuf;
 
-    use strait_broker_core::sasl::scram::ScramMechanism;
+    use strait_sasl::scram::ScramMechanism;
 
     use super::*;
 

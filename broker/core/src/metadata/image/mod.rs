@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use strait_sasl::scram::ScramCredential;
 use strait_wire::ids::Uuid;
 use strait_wire::metadata_record::{
     AccessControlEntryRecord, DelegationTokenRecord, PartitionRecord, RegisterBrokerRecord,
@@ -21,7 +22,6 @@ use super::shared_map::SharedMap;
 use crate::acl::{AclBinding, Operation, PatternType, Permission, ResourceType};
 use crate::features::{FEATURES, FeatureLevels};
 use crate::quota::{Entity, QuotaKind, Quotas};
-use crate::sasl::scram::ScramCredential;
 
 pub use changes::{ImageChanges, TopicChange};
 pub use records::Digest;

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use strait_sasl::scram::ScramCredential;
 use strait_wire::ids::Uuid;
 use strait_wire::metadata_record::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, FeatureLevelRecord, MetadataRecord,
@@ -11,7 +12,6 @@ use strait_wire::metadata_record::{
 };
 
 use super::{BrokerRegistration, ClusterImage, PartitionRegistration, TOPIC_RESOURCE, TopicImage};
-use crate::sasl::scram::ScramCredential;
 
 const NO_LEADER_CHANGE: i32 = -2;
 const NO_RECOVERY_STATE_CHANGE: i8 = -1;

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use strait_broker_core::sasl::{
+use strait_sasl::{
     Authenticated, Expected, Mechanism, SaslExchange, SaslSession, Step, TokenContext, UnexpectedRequestError,
 };
 use strait_server::write_all;

@@ -15,7 +15,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_broker_core::sasl::SaslSession;
+use strait_sasl::SaslSession;
 use strait_server::{Frame, Frames, ReadHalf, WriteHalf};
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Decoder, RequestHeader};

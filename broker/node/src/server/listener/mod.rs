@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use strait_broker_core::sasl::Mechanism;
+use strait_sasl::Mechanism;
 use strait_server::{accept, bind};
 use strait_wire::message::broker_registration;
 use tokio::net::{TcpListener, TcpStream};

@@ -1,4 +1,4 @@
-//! SASL at a listener: its mechanisms, users and tokens. The rules are in `strait_broker_core::sasl`, the conversation in
+//! SASL at a listener: its mechanisms, users and tokens. The rules are in `strait_sasl`, the conversation in
 //! `connection`.
 
 // Keys by which tokens are checked.
@@ -6,8 +6,8 @@ mod tokens;
 
 use std::fmt;
 
-use strait_broker_core::sasl::scram::{ScramCredential, ScramMechanism};
-use strait_broker_core::sasl::{BearerToken, Credentials, Mechanism, lifetime_ms};
+use strait_sasl::scram::{ScramCredential, ScramMechanism};
+use strait_sasl::{BearerToken, Credentials, Mechanism, lifetime_ms};
 
 use crate::settings::SaslSettings;
 use crate::state::controller::ScramUsers;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use strait_broker_core::sasl::BearerToken;
-use strait_broker_core::sasl::jwt::{self, Issuer, KeySet, KeySetError};
+use strait_sasl::BearerToken;
+use strait_sasl::jwt::{self, Issuer, KeySet, KeySetError};
 
 use crate::settings::{BearerSettings, TokenTrust};
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{PoisonError, RwLock};
 
-use strait_broker_core::sasl::scram::{ScramCredential, ScramMechanism};
+use strait_sasl::scram::{ScramCredential, ScramMechanism};
 use strait_wire::error_code::ErrorCode;
 
 use super::{ChangeError, Controller};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use strait_broker_core::acl::AclBinding;
 use strait_broker_core::features::FeatureLevels;
 use strait_broker_core::quota::{Entity, QuotaKind, Quotas};
-use strait_broker_core::sasl::scram::ScramCredential;
+use strait_sasl::scram::ScramCredential;
 use strait_wire::ids::Uuid;
 
 use super::METADATA_TOPIC;

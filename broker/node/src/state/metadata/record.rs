@@ -1,7 +1,7 @@
 //! What can change in the cluster's metadata: the records of its log.
 
 use strait_broker_core::acl::AclBinding;
-use strait_broker_core::sasl::scram::ScramCredential;
+use strait_sasl::scram::ScramCredential;
 use strait_wire::codec::DecodeError;
 use strait_wire::ids::Uuid;
 

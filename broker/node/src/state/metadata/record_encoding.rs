@@ -125,7 +125,7 @@ fn acl_record(id: Uuid, binding: AclBinding) -> Kafka {
 #[cfg(test)]
 mod tests {
     use strait_broker_core::acl::{Operation, PatternType, Permission, ResourceType};
-    use strait_broker_core::sasl::scram::ScramCredential;
+    use strait_sasl::scram::ScramCredential;
 
     use super::*;
 

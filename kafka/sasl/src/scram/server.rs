@@ -7,11 +7,11 @@ use super::message::{ClientFinal, ClientFirst, ScramError, server_final, server_
 
 /// The client sent its first message.
 #[derive(Debug)]
-pub(in super::super) struct ScramFirst(ClientFirst);
+pub(crate) struct ScramFirst(ClientFirst);
 
 /// The client knows the salt and has to prove that it knows the password.
 #[derive(Debug)]
-pub(in super::super) struct ScramServer {
+pub(crate) struct ScramServer {
     mechanism: ScramMechanism,
     username: String,
     nonce: String,
@@ -22,16 +22,16 @@ pub(in super::super) struct ScramServer {
 }
 
 impl ScramFirst {
-    pub(in super::super) fn parse(message: &[u8]) -> Result<Self, ScramError> {
+    pub(crate) fn parse(message: &[u8]) -> Result<Self, ScramError> {
         ClientFirst::parse(message).map(Self)
     }
 
-    pub(in super::super) fn username(&self) -> &str {
+    pub(crate) fn username(&self) -> &str {
         &self.0.username
     }
 
     /// The salt of the user. One that is not known gets a salt too, and fails at the end as with a wrong password.
-    pub(in super::super) fn answer(
+    pub(crate) fn answer(
         self,
         mechanism: ScramMechanism,
         credential: Option<ScramCredential>,
@@ -58,7 +58,7 @@ impl ScramFirst {
 
 impl ScramServer {
     /// Checks the proof; returns the name and the response by which the client knows the broker.
-    pub(in super::super) fn finish(self, message: &[u8]) -> Result<(String, String), ScramError> {
+    pub(crate) fn finish(self, message: &[u8]) -> Result<(String, String), ScramError> {
         let message = ClientFinal::parse(message)?;
         if message.nonce != self.nonce {
             return Err(ScramError::Nonce);

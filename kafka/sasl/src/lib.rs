@@ -1,4 +1,4 @@
-//! SASL on the broker's side: which requests are allowed when, the mechanisms, how long a session lasts
+//! SASL on the server's side: which requests are allowed when, the mechanisms, how long a session lasts
 //! (`SaslServerAuthenticator`). Nonces and time come in as arguments; passwords and keys from [`Credentials`].
 
 // The mechanisms that a client can use.
@@ -26,7 +26,7 @@ pub use session::{SaslSession, lifetime_ms};
 
 use scram::{ScramCredential, ScramMechanism};
 
-/// Users and tokens that the broker accepts.
+/// Users and tokens that the server accepts.
 pub trait Credentials {
     /// The password of a user of PLAIN.
     fn password(&self, username: &str) -> Option<String>;
@@ -37,6 +37,6 @@ pub trait Credentials {
     /// A verified token. None: it is refused, for whatever reason.
     fn bearer(&self, token: &str, now_ms: i64) -> Option<BearerToken>;
 
-    /// A secret of this broker, from which users that do not exist get salts that always stay the same.
+    /// A secret of this server, from which users that do not exist get salts that always stay the same.
     fn secret(&self) -> &[u8];
 }
