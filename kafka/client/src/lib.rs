@@ -44,7 +44,7 @@ pub use cluster::{
     Broker, Cluster, CoordinatorKey, Metadata, Partition, PartitionResults, Topic, TopicPartition,
 };
 pub use config::ClientConfig;
-pub use connection::{Call, Connection, Pending, open_stream_for};
+pub use connection::{Call, Connection, Pending, Relay, log_in_over, open_stream_for};
 pub use consumer::{
     AutoOffsetReset, Consumer, ConsumerConfig, ConsumerError, ConsumerGroupMetadata, ConsumerRecord, GroupId,
     GroupProtocol, OffsetAndMetadata, Offsets, Strategy, assigned_partitions,

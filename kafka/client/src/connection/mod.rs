@@ -39,6 +39,7 @@ use shared::{Outgoing, Queued, Shared};
 use tls::{Opened, Presented};
 
 pub use exchange::{Call, Pending};
+pub use sasl::{Relay, log_in_over};
 
 /// A connection to one broker; clones share it.
 #[derive(Clone, Debug)]
@@ -53,16 +54,30 @@ impl Connection {
         config: &'a ClientConfig,
         address: &'a str,
     ) -> BoxFuture<'a, Result<Self, ConnectionError>> {
-        Box::pin(Self::establish(config, address))
+        Box::pin(Self::establish(config, address, Presented::Own))
     }
 
-    async fn establish(config: &ClientConfig, address: &str) -> Result<Self, ConnectionError> {
+    /// The same on behalf of somebody else, whose SASL credentials `config` has. It presents only `identity`, and never the certificate
+    /// of `config`.
+    pub fn open_for<'a>(
+        config: &'a ClientConfig,
+        address: &'a str,
+        identity: Option<Identity>,
+    ) -> BoxFuture<'a, Result<Self, ConnectionError>> {
+        Box::pin(Self::establish(config, address, Presented::Other(identity)))
+    }
+
+    async fn establish(
+        config: &ClientConfig,
+        address: &str,
+        presented: Presented,
+    ) -> Result<Self, ConnectionError> {
         // The credentials come first, so that no connection is opened while their issuer is unreachable.
         let login = match Authenticator::of(config) {
             Some(authenticator) => Some((authenticator.prepare(address).await?, authenticator)),
             None => None,
         };
-        let connection = Self::over(config, address, connect(config, address, Presented::Own).await?);
+        let connection = Self::over(config, address, connect(config, address, presented).await?);
         connection.negotiate().await?;
         if let Some((prepared, authenticator)) = login {
             let lifetime = connection.authenticate(&authenticator, prepared).await?;
