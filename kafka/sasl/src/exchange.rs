@@ -79,6 +79,8 @@ pub struct TokenContext<'a> {
     /// Printable, random, new for each exchange.
     pub nonce: &'a str,
     pub now_ms: i64,
+    /// Before 2.6.1, librdkafka repeats its own nonce in front of the one that it returns. Kafka 3 accepts that, and Kafka 4 does not.
+    pub allows_nonce_prefix: bool,
 }
 
 /// A request that is not allowed at this point. The connection is closed.
@@ -237,7 +239,7 @@ impl Server {
                 Ok(Next::Challenge(Self::ScramProof(server), answer.into_bytes()))
             }
             Self::ScramProof(server) => {
-                let (name, answer) = server.finish(token)?;
+                let (name, answer) = server.finish(token, context.allows_nonce_prefix)?;
                 Ok(Next::Known { name, answer: answer.into_bytes(), expires_ms: None })
             }
             Self::BearerRefused if token == ACKNOWLEDGEMENT => {

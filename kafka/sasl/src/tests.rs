@@ -43,7 +43,8 @@ impl Credentials for Users {
     }
 }
 
-const CONTEXT: TokenContext<'static> = TokenContext { nonce: "server", now_ms: 1_000 };
+const CONTEXT: TokenContext<'static> =
+    TokenContext { nonce: "server", now_ms: 1_000, allows_nonce_prefix: false };
 const SHA_256: Mechanism = Mechanism::Scram(ScramMechanism::Sha256);
 
 fn started(mechanism: Mechanism) -> SaslExchange {

@@ -1,8 +1,9 @@
 //! What a broker stores of a user: salted keys, from which no password follows (`ScramCredential`, `ScramFormatter`).
 
 use std::fmt;
+use std::num::NonZeroU32;
 
-use aws_lc_rs::{digest, hmac};
+use aws_lc_rs::{digest, hmac, pbkdf2};
 use strait_wire::metadata_record::UserScramCredentialRecord;
 
 /// The hash of a SCRAM mechanism.
@@ -99,6 +100,21 @@ impl ScramCredential {
         let stored_key = mechanism.hash(&client_key);
         let server_key = mechanism.hmac(salted_password, b"Server Key");
         Self { salt, stored_key, server_key, iterations }
+    }
+
+    /// The keys of a password, which take milliseconds to compute. The salt and the iterations are those that this user would seem to
+    /// have without a credential, so they do not reveal that the user exists.
+    pub fn of_password(mechanism: ScramMechanism, secret: &[u8], username: &str, password: &str) -> Self {
+        const ITERATIONS: NonZeroU32 =
+            NonZeroU32::new(ScramMechanism::LEAST_ITERATIONS.unsigned_abs()).expect("not zero");
+        let Self { salt, iterations, .. } = Self::of_unknown_user(mechanism, secret, username);
+        let (algorithm, length) = match mechanism {
+            ScramMechanism::Sha256 => (pbkdf2::PBKDF2_HMAC_SHA256, digest::SHA256_OUTPUT_LEN),
+            ScramMechanism::Sha512 => (pbkdf2::PBKDF2_HMAC_SHA512, digest::SHA512_OUTPUT_LEN),
+        };
+        let mut salted = vec![0; length];
+        pbkdf2::derive(algorithm, ITERATIONS, &salt, password.as_bytes(), &mut salted);
+        Self::of_salted_password(mechanism, salt, &salted, iterations)
     }
 
     /// What a user that does not exist seems to have: a salt as Kafka's tools make them, always the same, and keys that

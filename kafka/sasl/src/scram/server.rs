@@ -58,9 +58,17 @@ impl ScramFirst {
 
 impl ScramServer {
     /// Checks the proof; returns the name and the response by which the client knows the broker.
-    pub(crate) fn finish(self, message: &[u8]) -> Result<(String, String), ScramError> {
+    pub(crate) fn finish(
+        self,
+        message: &[u8],
+        allows_nonce_prefix: bool,
+    ) -> Result<(String, String), ScramError> {
         let message = ClientFinal::parse(message)?;
-        if message.nonce != self.nonce {
+        if !message
+            .nonce
+            .strip_suffix(&self.nonce)
+            .is_some_and(|prefix| prefix.is_empty() || allows_nonce_prefix)
+        {
             return Err(ScramError::Nonce);
         }
         let signed = format!("{},{}", self.exchanged, message.without_proof);

@@ -220,7 +220,7 @@ impl Conversation<'_> {
     /// Of a refusal: the message for the client, and that for the log.
     fn step(&mut self, token: &[u8]) -> Result<Step, (Option<String>, String)> {
         let mechanism = self.exchange.mechanism().unwrap_or(Mechanism::Plain);
-        let context = TokenContext { nonce: &self.nonce, now_ms: now_ms() };
+        let context = TokenContext { nonce: &self.nonce, now_ms: now_ms(), allows_nonce_prefix: false };
         let scram_users = self.connection.node.controller.scram_users();
         let step = self.exchange.token(token, &self.sasl.credentials(scram_users), context);
         step.map_err(|error| {
