@@ -21,6 +21,8 @@ mod kafka_3;
 mod library;
 // Follows a client's SASL exchange.
 mod login;
+// Checks a client's password, if logins are mapped.
+mod login_check;
 // Hides Strait's markers from libraries that would take them for records.
 mod markers;
 // The topics that clients do not see.
@@ -39,14 +41,18 @@ mod succession;
 mod tails;
 // One file for each family of requests.
 mod translate;
+// The users that may log in, if logins are mapped.
+mod users;
 
 pub use addresses::Addresses;
 pub use agreement::{Agreement, Renewal};
 pub use apis::Need;
 pub use broker_ids::{BrokerIds, Numbering};
 pub use gate::{Acknowledgement, Gate, Now, Pass};
+pub use login_check::{Denial, LoginCheck, LoginStep, Verified};
 pub use own_topics::OwnTopics;
 pub use request::{Incoming, Violation};
 pub use route::Route;
 pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};
 pub use tails::{Tail, TailRecords, Tails};
+pub use users::Users;

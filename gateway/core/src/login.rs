@@ -32,6 +32,11 @@ impl Login {
         self.is_accepted
     }
 
+    /// The broker has accepted the credentials to which the client's login is mapped.
+    pub(crate) fn on_mapped(&mut self) {
+        self.is_accepted = true;
+    }
+
     pub(crate) fn allows(&self, key: ApiKey) -> bool {
         self.is_accepted
             || [ApiKey::API_VERSIONS, ApiKey::SASL_HANDSHAKE, ApiKey::SASL_AUTHENTICATE].contains(&key)

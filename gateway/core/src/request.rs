@@ -27,6 +27,10 @@ pub enum Violation {
     NotOffered { key: ApiKey, version: i16 },
     #[error("the client sent {0} before it had logged in")]
     NotLoggedIn(ApiKey),
+    #[error(transparent)]
+    Sasl(#[from] strait_sasl::UnexpectedRequestError),
+    #[error("the client logged in again, although its session does not expire or has only just been renewed")]
+    NeedlessLogin,
     #[error("the broker sent a response with correlation id {found}, but {expected} was next")]
     Correlation { expected: i32, found: i32 },
     #[error("the client has a producer id of a later term than this instance knows")]
@@ -74,6 +78,10 @@ impl Incoming {
             client_id: None,
         };
         Self { frame, header, body_at: 0, need: Need::Nothing }
+    }
+
+    pub(crate) fn is_bare_token(&self) -> bool {
+        self.body_at == 0
     }
 
     pub fn key(&self) -> ApiKey {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use strait_failover::gateways::{Offer, SEQUENCES_MS, Used};
@@ -11,11 +12,13 @@ use strait_wire::ids::Uuid;
 use crate::broker_ids::BrokerIds;
 use crate::library::Library;
 use crate::login::Login;
+use crate::login_check::{LoginCheck, MappedLogin, Verified};
 use crate::markers::Markers;
 use crate::own_topics::OwnTopics;
 use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::route::Route;
 use crate::tails::Tail;
+use crate::users::Users;
 use crate::{held_change, refusal, translate};
 
 /// A connection remembers this many first batches, and this many bytes of names. Beyond that it forgets them, and does some work again.
@@ -36,6 +39,8 @@ pub struct SessionSettings {
     pub offer: Option<Arc<Offer>>,
     /// The brokers require SASL.
     pub has_sasl: bool,
+    /// The gateway checks the client's password itself, and logs in at the broker with other credentials.
+    pub maps_logins: bool,
 }
 
 /// Something that a broker has let this client use.
@@ -52,6 +57,8 @@ pub enum Action {
     Forward(Vec<Bytes>, Option<Expected>),
     /// The gateway refuses it with this frame.
     Refuse(Vec<Bytes>),
+    /// It begins a login that must not reach the broker. Continue with [`Session::check_login`].
+    CheckLogin,
 }
 
 type Translation = Box<dyn FnOnce(Bytes, &mut Session) -> Result<Reply, Violation> + Send>;
@@ -96,6 +103,8 @@ pub struct Session {
     pub(crate) route: Arc<Route>,
     pub(crate) offer: Option<Arc<Offer>>,
     pub(crate) login: Login,
+    /// `None` if logins pass through.
+    pub(crate) mapped_login: Option<MappedLogin>,
     /// The client has named a leader epoch of an earlier term.
     pub(crate) has_earlier_epochs: bool,
     /// Where the broker has accepted a batch from a producer of an earlier term.
@@ -128,7 +137,7 @@ impl Noted {
 
 impl SessionSettings {
     pub fn new(brokers: Arc<BrokerIds>, own_topics: Arc<OwnTopics>, route: Arc<Route>) -> Self {
-        Self { brokers, own_topics, route, offer: None, has_sasl: false }
+        Self { brokers, own_topics, route, offer: None, has_sasl: false, maps_logins: false }
     }
 }
 
@@ -150,7 +159,9 @@ impl Expected {
 }
 
 impl Session {
-    pub fn new(SessionSettings { brokers, own_topics, route, offer, has_sasl }: SessionSettings) -> Self {
+    pub fn new(
+        SessionSettings { brokers, own_topics, route, offer, has_sasl, maps_logins }: SessionSettings,
+    ) -> Self {
         Self {
             brokers,
             own_topics,
@@ -159,7 +170,8 @@ impl Session {
             has_added_offsets: false,
             route,
             offer,
-            login: Login::new(has_sasl),
+            login: Login::new(has_sasl || maps_logins),
+            mapped_login: maps_logins.then(MappedLogin::default),
             has_earlier_epochs: false,
             proven: BTreeSet::new(),
             noted: BTreeSet::new(),
@@ -179,6 +191,27 @@ impl Session {
     /// Whether the next frame is a token of SASL, which can be shorter than any request.
     pub fn expects_bare_token(&self) -> bool {
         self.login.expects_bare_token()
+    }
+
+    /// Begins the exchange that [`Action::CheckLogin`] has asked for. `nonce` must be printable, random and new.
+    pub fn check_login<'a>(&mut self, users: &'a Users, nonce: &'a str) -> Result<LoginCheck<'a>, Violation> {
+        self.mapped_login.as_mut().ok_or(Violation::NeedlessLogin)?.begin(users, nonce, self.now_ms)
+    }
+
+    /// The broker has accepted the mapped credentials for `lifetime`, which is zero if it has no limit. Returns the last frame of the
+    /// client's exchange.
+    pub fn on_mapped_login(
+        &mut self,
+        verified: Verified,
+        lifetime: Duration,
+    ) -> Result<Vec<Bytes>, Violation> {
+        let answer = self.mapped_login.as_mut().ok_or(Violation::NeedlessLogin)?.end(
+            verified,
+            lifetime,
+            self.now_ms,
+        )?;
+        self.login.on_mapped();
+        Ok(answer)
     }
 
     /// Reads the header of the client's next frame.

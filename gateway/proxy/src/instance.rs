@@ -15,6 +15,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use crate::brokers::Brokers;
+use crate::logins::Logins;
 use crate::metrics::Counters;
 use crate::usage::UsageLog;
 
@@ -49,6 +50,8 @@ pub(crate) struct Instance {
     pub(crate) clusters: [Brokers; 2],
     /// The brokers require SASL.
     pub(crate) has_sasl: bool,
+    /// `None` if logins pass through.
+    pub(crate) logins: Option<Logins>,
     pub(crate) memory: Memory,
     pub(crate) usage: Mutex<UsageLog>,
     pub(crate) counters: Counters,

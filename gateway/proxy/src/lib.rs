@@ -14,6 +14,8 @@ mod instance;
 mod issuer;
 // Accepts connections.
 mod listener;
+// The logins file, as it is now.
+mod logins;
 // What the instance counts, and how Prometheus sees it.
 mod metrics;
 // Starts and stops everything.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
-use futures_util::future::join_all;
+use futures_util::future::{OptionFuture, join_all};
 use strait_gateway_core::{Addresses, Agreement, OwnTopics};
 use strait_http::{Access, AccessSettings, Registry, Role, Server};
 use strait_replicator_core::rename::HEARTBEATS_TOPIC;
@@ -24,6 +24,7 @@ use crate::brokers::Brokers;
 use crate::follower::Follower;
 use crate::instance::{Instance, Memory, Traffic};
 use crate::listener::Listeners;
+use crate::logins::Logins;
 use crate::metrics;
 use crate::tls::Tls;
 
@@ -121,6 +122,7 @@ async fn until_stopped(
     tokio::select! {
         _ = async { tokio::join!(serving, stop) } => {}
         _ = async { tokio::join!(source.run(), target.run(), http, count_switches(&instance), log_doubts(&instance)) } => {}
+        Some(()) = OptionFuture::from(instance.logins.as_ref().map(Logins::follow_file)) => {}
     }
     tokio::join!(source.sign_off(), target.sign_off());
     Ok(())
@@ -171,6 +173,7 @@ fn instance_of(
         }),
         addresses,
         has_sasl: source.sasl.is_some(),
+        logins: Logins::new(configuration, settings).map_err(wrong)?,
         memory: Memory::new(
             settings.largest_request()..=settings.max_request_bytes.unwrap_or(settings.memory_bytes / 2),
             settings.memory_bytes,

@@ -28,7 +28,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-sasl", &["strait-wire"]),
     ("strait-server", &["strait-wire"]),
     ("strait-http", &[]),
-    ("strait-gateway-core", &["strait-failover", "strait-replicator-core", "strait-wire"]),
+    ("strait-gateway-core", &["strait-failover", "strait-replicator-core", "strait-sasl", "strait-wire"]),
     (
         "strait-gateway",
         &[

@@ -6,6 +6,8 @@ mod fuzz;
 mod kafka_3;
 // What some libraries need at a switch.
 mod libraries;
+// Logins that the gateway checks itself.
+mod mapped_logins;
 // Batches that are sent again after a failover.
 mod resent;
 // The cluster that clients see.
@@ -120,6 +122,7 @@ fn exchange_as<B: Request, R: Request>(
         Action::Refuse(segments) => {
             (None, false, Reply { segments, is_last: false, has_ended_transaction: false })
         }
+        Action::CheckLogin => panic!("logins are not mapped"),
         Action::Forward(segments, expected) => {
             let ((received, version), expected) =
                 (request_in::<B>(&segments), expected.expect("a response is expected"));

@@ -30,6 +30,9 @@ type Outcome = Result<Action, Violation>;
 pub(crate) fn request(incoming: &Incoming, session: &mut Session) -> Outcome {
     let translate = match incoming.key() {
         ApiKey::API_VERSIONS => handshake::api_versions,
+        ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE if session.mapped_login.is_some() => {
+            return Ok(Action::CheckLogin);
+        }
         ApiKey::SASL_HANDSHAKE => handshake::sasl_handshake,
         ApiKey::SASL_AUTHENTICATE => handshake::sasl_authenticate,
         ApiKey::METADATA => cluster::metadata,

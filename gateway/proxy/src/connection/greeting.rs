@@ -9,6 +9,7 @@ use strait_gateway_core::{Action, Session, SessionSettings};
 use strait_server::{Frame, Frames, write_all};
 use strait_wire::api_key::ApiKey;
 use tokio::io::{ReadHalf, WriteHalf};
+use tokio::sync::SetOnce;
 use tokio::time::{sleep, timeout};
 
 use super::requests::next_frame;
@@ -30,8 +31,6 @@ pub(super) type ToBroker = WriteHalf<BoxedStream>;
 pub(super) struct Greeted<'a> {
     pub(super) link: Link<'a>,
     pub(super) broker: (FromBroker, ToBroker),
-    /// That broker's address. Another one stands in for a broker that the cluster lacks.
-    pub(super) address: String,
     /// The client's first request, unless it has been answered.
     pub(super) first: Option<Frame>,
 }
@@ -106,6 +105,7 @@ async fn attempt<'a>(
         Arc::clone(&route.0),
     );
     (settings.offer, settings.has_sasl) = (lock(&instance.usage).offer(), instance.has_sasl);
+    settings.maps_logins = instance.logins.is_some();
     let mut session = Session::new(settings);
     let incoming = session.read(first.bytes.clone())?;
 
@@ -137,6 +137,6 @@ async fn attempt<'a>(
             }
             _ => None,
         };
-    let link = Link { instance, route, session: Mutex::new(session) };
-    Ok((Greeted { link, broker: (frames, writer), address, first: None }, response))
+    let link = Link { instance, route, address, session: Mutex::new(session), user: SetOnce::new() };
+    Ok((Greeted { link, broker: (frames, writer), first: None }, response))
 }

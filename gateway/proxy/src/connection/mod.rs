@@ -5,6 +5,8 @@
 
 // Connects to a broker, however long the cluster takes.
 mod greeting;
+// A login that the gateway checks itself, and replaces at the broker.
+mod mapped_login;
 // Frames that wait to be written together.
 mod outbox;
 // From the client to the broker.
@@ -23,11 +25,12 @@ use strait_gateway_core::{Session, Violation};
 use strait_server::{Frames, ReadHalf, WriteHalf, plain_halves, tls_halves};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
-use tokio::sync::mpsc;
+use tokio::sync::{SetOnce, mpsc};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 
 use crate::instance::{CurrentRoute, Instance};
+use crate::logins::User;
 use crate::metrics::Reason;
 use crate::tls::{CertifiedClient, Tls};
 use greeting::Greeted;
@@ -71,7 +74,11 @@ struct Client {
 struct Link<'a> {
     instance: &'a Instance,
     route: CurrentRoute,
+    /// The broker's address. Another broker stands in for one that the cluster lacks.
+    address: String,
     session: Mutex<Session>,
+    /// The entry of the logins file whose password the client has proved.
+    user: SetOnce<Arc<User>>,
 }
 
 impl Closed {
@@ -98,6 +105,10 @@ impl Closed {
         )
     }
 
+    fn by_revocation() -> Self {
+        Self::new(Reason::Login, "the client's user was changed in the logins file, or removed from it")
+    }
+
     fn by_switch() -> Self {
         Self::new(Reason::Switch, "the gateway has changed clusters")
     }
@@ -116,6 +127,20 @@ impl Link<'_> {
     /// Completes when the term of this connection has ended.
     async fn switched(&self) {
         self.instance.traffic.route_after(Some(self.route.0.term())).await;
+    }
+
+    /// Whether the logins file no longer has the entry with which the client has logged in.
+    fn is_revoked(&self) -> bool {
+        let mapped = self.instance.logins.as_ref().zip(self.user.get());
+        mapped.is_some_and(|(logins, user)| !logins.current().has(user, self.route.0.cluster()))
+    }
+
+    /// Completes when that is so.
+    async fn revoked(&self) {
+        match &self.instance.logins {
+            Some(logins) => logins.revoked(self.user.wait().await, self.route.0.cluster()).await,
+            None => std::future::pending().await,
+        }
     }
 }
 
@@ -183,7 +208,7 @@ impl Accepted<'_> {
             greeted = greeting::greet(self, client) => greeted,
             () = drain.as_mut() => return Closed::BY_CLIENT,
         };
-        let Greeted { link, broker: (from_broker, to_broker), address, first } = match greeted {
+        let Greeted { link, broker: (from_broker, to_broker), first } = match greeted {
             Ok(greeted) => greeted,
             Err(closed) => return closed,
         };
@@ -191,7 +216,8 @@ impl Accepted<'_> {
         let stop = pin!(async {
             tokio::select! {
                 () = drain => {}
-                () = self.instance.brokers_of(&link.route.0).is_elsewhere(self.broker.unwrap_or(-1), &address) => {}
+                () = link.revoked() => {}
+                () = self.instance.brokers_of(&link.route.0).is_elsewhere(self.broker.unwrap_or(-1), &link.address) => {}
             }
         });
         let (owing, owed) = mpsc::channel(MOST_IN_FLIGHT);
@@ -206,9 +232,11 @@ impl Accepted<'_> {
                 closed = &mut responses => closed,
             }
         };
-        tokio::select! {
+        let closed = tokio::select! {
             closed = both => closed,
+            () = async { link.revoked().await; sleep(CLOSING_LIMIT).await } => Closed::BY_CLIENT,
             () = async { link.switched().await; sleep(CLOSING_LIMIT).await } => Closed::by_switch(),
-        }
+        };
+        if link.is_revoked() { Closed::by_revocation() } else { closed }
     }
 }

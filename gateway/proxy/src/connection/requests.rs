@@ -11,6 +11,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::greeting::ToBroker;
+use super::mapped_login::MappedLogin;
 use super::outbox::Outbox;
 use super::responses::{Forwarded, Owed, hand_over_news};
 use super::{Closed, IDLE_LIMIT, LOGIN_BYTES, LOGIN_LIMIT, Link};
@@ -186,6 +187,17 @@ impl<'a> Requests<'a> {
                 let (answered, awaited) = oneshot::channel();
                 room.send(Owed::Refusal { segments, memory, answered: Some(answered) });
                 Some(awaited)
+            }
+            Action::CheckLogin => {
+                self.flush().await?;
+                let (orders, ordered) = mpsc::channel(1);
+                room.send(Owed::Login(ordered));
+                let login =
+                    MappedLogin { link: self.link, frames: self.frames, to_broker: &mut self.outbox, orders };
+                return tokio::select! {
+                    outcome = Box::pin(login.run(incoming)) => Ok(outcome?),
+                    interruption = interrupted => Err(interruption),
+                };
             }
             Action::Forward(segments, None) => {
                 self.outbox.push(segments, memory);

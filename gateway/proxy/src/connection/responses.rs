@@ -24,8 +24,21 @@ const STUCK_AFTER: Duration = Duration::from_secs(1);
 
 /// What the client gets for one request.
 pub(super) enum Owed {
-    Refusal { segments: Vec<Bytes>, memory: Option<MemoryShare>, answered: Option<oneshot::Sender<()>> },
+    Refusal {
+        segments: Vec<Bytes>,
+        memory: Option<MemoryShare>,
+        answered: Option<oneshot::Sender<()>>,
+    },
     Response(Forwarded),
+    /// The requests' loop conducts a mapped login, and this loop does only what that one orders until the channel closes.
+    Login(mpsc::Receiver<LoginOrder>),
+}
+
+/// A step of a mapped login, and who waits for it.
+pub(super) enum LoginOrder {
+    AnswerClient(Vec<Bytes>, oneshot::Sender<()>),
+    /// The broker's next frame belongs to the gateway's own exchange, so the client must not see it.
+    ReadBroker(oneshot::Sender<Bytes>),
 }
 
 /// A request that the broker has yet to answer.
@@ -126,6 +139,10 @@ impl<'a> Responses<'a> {
                     resume(answered);
                     continue;
                 }
+                Some(Owed::Login(orders)) => {
+                    Box::pin(self.serve_login(orders)).await?;
+                    continue;
+                }
                 Some(Owed::Response(forwarded)) => forwarded,
             };
             let frame = tokio::select! {
@@ -135,6 +152,23 @@ impl<'a> Responses<'a> {
             };
             self.forward(forwarded, frame.ok_or_else(|| self.broker_gone())?).await?;
         }
+    }
+
+    async fn serve_login(&mut self, mut orders: mpsc::Receiver<LoginOrder>) -> Result<(), Closed> {
+        while let Some(order) = orders.recv().await {
+            match order {
+                LoginOrder::AnswerClient(segments, answered) => {
+                    self.outbox.push(segments, None);
+                    self.flush().await?;
+                    resume(Some(answered));
+                }
+                LoginOrder::ReadBroker(read) => {
+                    let frame = self.frames.next().await.map_err(|error| Closed::of_broker(&error))?;
+                    drop(read.send(frame.ok_or_else(|| self.broker_gone())?.bytes));
+                }
+            }
+        }
+        Ok(())
     }
 
     fn broker_gone(&self) -> Closed {

@@ -29,7 +29,7 @@ pub use tls::Tls;
 use super::address::{Addresses, is_address};
 use super::key::keys;
 use super::{Problem, USABLE, problem};
-pub(super) use check::Keys;
+pub(super) use check::{HIDDEN, Keys};
 
 keys! {
     /// How to reach one Kafka cluster.

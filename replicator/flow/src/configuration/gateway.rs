@@ -1,5 +1,8 @@
 //! The gateway: where it listens, what it advertises, and its limits.
 
+// The file that maps the logins of clients.
+mod logins;
+
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv6Addr};
 use std::path::PathBuf;
@@ -11,6 +14,8 @@ use super::address::is_address;
 use super::cluster::{Keys, Secret};
 use super::key::{Kind, keys};
 use super::{Configuration, Flow, Problem};
+
+pub use logins::MappedUser;
 
 /// Stands for a broker's id in `advertised_host`.
 const ID: &str = "{id}";
@@ -49,6 +54,8 @@ keys! {
             allow_reads: Vec<String> = Vec::new(), kind: Kind::Patterns, example: "['audit']";
             /// Lets `listen` be reachable from other machines without `[gateway.tls]`, although a cluster uses TLS.
             allow_plaintext: bool = false, example: "true";
+            /// File with the clients' users, and with their credentials at each cluster. Without it, logins pass through to the brokers.
+            logins_file: Option<PathBuf> = None, allowed: "a file in TOML", example: "\"/etc/strait/logins.toml\"";
         }
         besides {
             /// Encryption towards clients.

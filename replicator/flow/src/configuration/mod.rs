@@ -40,7 +40,7 @@ pub use flow::{
     OnLoss, OnRefused, RateLimitHours, RecordCondition, Rename, SchemaIdMode, Start, Timestamps,
     TopicPatterns, TopicSettings, TranslatedParts,
 };
-pub use gateway::{Gateway, GatewayTls};
+pub use gateway::{Gateway, GatewayTls, MappedUser};
 pub use http::{ClientAuth, Http, HttpTls};
 pub use key::{Key, Kind};
 pub use limits::Limits;

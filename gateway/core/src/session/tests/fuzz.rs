@@ -69,7 +69,7 @@ fn play(request: Bytes, response: Bytes) -> bool {
         Ok(Action::Forward(segments, None) | Action::Refuse(segments)) => {
             segments.is_empty() || !without_length(&segments).is_empty()
         }
-        Err(_) => false,
+        Ok(Action::CheckLogin) | Err(_) => false,
     }
 }
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use super::secret::Secret;
 use crate::configuration::{Problem, problem};
 
-/// Shown for an invalid URL, which may contain a password.
-pub(super) const HIDDEN: &str = "(not shown)";
+/// Shown for an invalid value that may contain a password, such as a URL.
+pub(in crate::configuration) const HIDDEN: &str = "(not shown)";
 
 /// Where problems of one table go.
 pub(in crate::configuration) struct Keys<'a> {

@@ -10,7 +10,7 @@ use crate::configuration::cluster::check::{HIDDEN, Keys};
 const ONE_TOKEN_SOURCE: &str = "only one of token_file, token_endpoint, token_command and token_provider";
 
 impl Sasl {
-    pub(in crate::configuration::cluster) fn validate(&self, keys: &mut Keys<'_>) {
+    pub(in crate::configuration) fn validate(&self, keys: &mut Keys<'_>) {
         self.refuse_unused(keys);
         let method = self.method();
         keys.password(
@@ -46,6 +46,26 @@ impl Sasl {
             }
             _ => {}
         }
+    }
+
+    /// The keys of which one must be set, if the login would otherwise take the identity of the process or its machine.
+    pub(in crate::configuration) fn missing_identity(&self) -> Option<&'static str> {
+        let (is_named, keys) = match self.method() {
+            Method::Password | Method::TokenFile | Method::TokenEndpoint | Method::TokenCommand => {
+                return None;
+            }
+            Method::Aws => (
+                self.aws_access_key_id.is_some() || self.aws_profile.is_some() || self.aws_role_arn.is_some(),
+                "aws_role_arn, aws_profile or aws_access_key_id",
+            ),
+            Method::Azure => (self.client_id.is_some(), "client_id"),
+            Method::Google => (false, "token_file, token_endpoint or token_command"),
+            Method::Kerberos => (
+                self.kerberos_keytab_file.is_some() || self.kerberos_ticket_cache.is_some(),
+                "kerberos_keytab_file or kerberos_ticket_cache",
+            ),
+        };
+        (!is_named).then_some(keys)
     }
 
     /// Reports each key that is set but would have no effect.
