@@ -27,6 +27,8 @@ mod login_check;
 mod markers;
 // The topics that clients do not see.
 mod own_topics;
+// The header that a load balancer puts before a client's bytes.
+mod proxy_protocol;
 // Tells a client that a held request must go elsewhere.
 mod refusal;
 // A request whose header has been read.
@@ -51,6 +53,7 @@ pub use broker_ids::{BrokerIds, Numbering};
 pub use gate::{Acknowledgement, Gate, Now, Pass};
 pub use login_check::{Denial, LoginCheck, LoginStep, Verified};
 pub use own_topics::OwnTopics;
+pub use proxy_protocol::ProxyHeader;
 pub use request::{Incoming, Violation};
 pub use route::Route;
 pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};

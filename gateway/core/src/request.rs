@@ -31,6 +31,8 @@ pub enum Violation {
     Sasl(#[from] strait_sasl::UnexpectedRequestError),
     #[error("the client logged in again, although its session does not expire or has only just been renewed")]
     NeedlessLogin,
+    #[error("gateway.proxy_protocol_from lists this peer, but it sent no valid PROXY protocol header: {0}")]
+    ProxyHeader(String),
     #[error("the broker sent a response with correlation id {found}, but {expected} was next")]
     Correlation { expected: i32, found: i32 },
     #[error("the client has a producer id of a later term than this instance knows")]

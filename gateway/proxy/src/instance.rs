@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use ipnet::IpNet;
 use strait_failover::gateways::Term;
 use strait_gateway_core::{Addresses, Agreement, Gate, Now, Route};
 use strait_replicator_flow::clock::unix_ms;
@@ -52,6 +53,8 @@ pub(crate) struct Instance {
     pub(crate) has_sasl: bool,
     /// `None` if logins pass through.
     pub(crate) logins: Option<Logins>,
+    /// The peers whose connections begin with a header of the PROXY protocol.
+    pub(crate) load_balancers: Vec<IpNet>,
     pub(crate) memory: Memory,
     pub(crate) usage: Mutex<UsageLog>,
     pub(crate) counters: Counters,

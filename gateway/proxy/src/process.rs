@@ -174,6 +174,7 @@ fn instance_of(
         addresses,
         has_sasl: source.sasl.is_some(),
         logins: Logins::new(configuration, settings).map_err(wrong)?,
+        load_balancers: settings.load_balancers(),
         memory: Memory::new(
             settings.largest_request()..=settings.max_request_bytes.unwrap_or(settings.memory_bytes / 2),
             settings.memory_bytes,

@@ -21,9 +21,9 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use strait_gateway_core::{Session, Violation};
+use strait_gateway_core::{ProxyHeader, Session, Violation};
 use strait_server::{Frames, ReadHalf, WriteHalf, plain_halves, tls_halves};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::{SetOnce, mpsc};
 use tokio::time::{sleep, timeout};
@@ -183,8 +183,11 @@ impl Accepted<'_> {
         }
     }
 
-    async fn open(&mut self, stream: TcpStream, tls: Option<&Tls>) -> Result<Client, Closed> {
+    async fn open(&mut self, mut stream: TcpStream, tls: Option<&Tls>) -> Result<Client, Closed> {
         stream.set_nodelay(true).map_err(|_| Closed::BY_CLIENT)?;
+        if self.instance.load_balancers.iter().any(|subnet| subnet.contains(&self.peer.ip())) {
+            self.peer = read_proxy_header(&mut stream).await?.unwrap_or(self.peer);
+        }
         let ((reader, writer), certified) = match tls {
             None => (plain_halves(stream), None),
             Some(tls) => {
@@ -238,5 +241,19 @@ impl Accepted<'_> {
             () = async { link.switched().await; sleep(CLOSING_LIMIT).await } => Closed::by_switch(),
         };
         if link.is_revoked() { Closed::by_revocation() } else { closed }
+    }
+}
+
+/// Returns the client's address, if the header has one. It reads nothing beyond the header, because TLS may follow.
+async fn read_proxy_header(stream: &mut TcpStream) -> Result<Option<SocketAddr>, Closed> {
+    let mut header = Vec::new();
+    loop {
+        let missing = match ProxyHeader::parse(&header)? {
+            ProxyHeader::Complete(client) => return Ok(client),
+            ProxyHeader::Lacks(missing) => missing,
+        };
+        let length = header.len();
+        header.resize(length + missing, 0);
+        stream.read_exact(&mut header[length..]).await.map_err(|_| Closed::BY_CLIENT)?;
     }
 }

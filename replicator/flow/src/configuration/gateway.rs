@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv6Addr};
 use std::path::PathBuf;
 
+use ipnet::IpNet;
 use strait_client::{ClientIdentity, Identity, SecurityError, Store};
 use strait_replicator_core::selection::full_match;
 
@@ -24,6 +25,7 @@ const MOST_BROKER_IDS: usize = 1_000;
 const BROKER_IDS: &str = "up to 1000 ids, as numbers and ranges with commas between them";
 /// Kafka's default of `socket.request.max.bytes`. Some producers put their whole backlog into one request of up to this size.
 const KAFKA_MAX_REQUEST_BYTES: usize = 100 << 20;
+const SUBNETS: &str = "IP addresses and subnets";
 const PEM: &str = "a file in PEM";
 
 keys! {
@@ -56,6 +58,8 @@ keys! {
             allow_plaintext: bool = false, example: "true";
             /// File with the clients' users, and with their credentials at each cluster. Without it, logins pass through to the brokers.
             logins_file: Option<PathBuf> = None, allowed: "a file in TOML", example: "\"/etc/strait/logins.toml\"";
+            /// Load balancers whose connections begin with a header of the PROXY protocol, version 1 or 2.
+            proxy_protocol_from: Vec<String> = Vec::new(), allowed: SUBNETS, example: "[\"10.0.8.0/24\"]";
         }
         besides {
             /// Encryption towards clients.
@@ -125,6 +129,11 @@ impl Gateway {
         Some(ids)
     }
 
+    /// The valid entries of `proxy_protocol_from`.
+    pub fn load_balancers(&self) -> Vec<IpNet> {
+        self.proxy_protocol_from.iter().filter_map(|text| subnet(text)).collect()
+    }
+
     /// The effective value of `max_request_bytes`, unless the brokers accept more.
     pub fn largest_request(&self) -> usize {
         self.max_request_bytes.unwrap_or(KAFKA_MAX_REQUEST_BYTES.min(self.memory_bytes / 2))
@@ -171,6 +180,9 @@ impl Gateway {
             keys.problem("max_request_bytes", &self.largest_request(), "at most half of memory_bytes");
         }
         check_patterns(keys, "allow_reads", &self.allow_reads);
+        for text in self.proxy_protocol_from.iter().filter(|text| subnet(text).is_none()) {
+            keys.problem("proxy_protocol_from", text, &format!("{SUBNETS}, such as 10.0.8.1 or 10.0.8.0/24"));
+        }
         self.validate_addresses(keys);
         if let Some(tls) = &self.tls {
             tls.validate(&mut Keys { table: "gateway.tls".to_owned(), problems });
@@ -281,6 +293,11 @@ impl GatewayTls {
     }
 }
 
+/// A single address is a subnet too.
+fn subnet(text: &str) -> Option<IpNet> {
+    text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
+}
+
 fn check_patterns(keys: &mut Keys<'_>, key: &str, patterns: &[String]) {
     for (index, pattern) in patterns.iter().enumerate() {
         if let Err(error) = full_match(pattern) {
@@ -326,6 +343,8 @@ mod tests {
             (json!({ "broker_ids": "50000" }), "gateway.broker_ids"),
             (json!({ "max_request_bytes": 1 << 30 }), "gateway.max_request_bytes"),
             (json!({ "memory_bytes": 32 << 20 }), ""),
+            (json!({ "proxy_protocol_from": ["10.0.8.0/24", "::1"] }), ""),
+            (json!({ "proxy_protocol_from": ["balancer.example"] }), "gateway.proxy_protocol_from"),
             (json!({ "allow_reads": ["("] }), "gateway.allow_reads[0]"),
         ];
         for (gateway, expected) in cases {
