@@ -7,6 +7,7 @@ use strait_replicator_flow::configuration::{Cluster, Configuration, Flow, Gatewa
 use strait_replicator_flow::flow::lacks_authorizer;
 
 use super::connections::Connected;
+use super::mapped_logins;
 use super::report::{Finding, Level, MatchingTopic, some_of};
 
 const CHECK: &str = "gateway";
@@ -28,6 +29,7 @@ pub(super) async fn check<'a>(
         let found = format!("the gateway will not start, because {found}");
         Finding::new(Level::Failure, &flow.id(), CHECK, found).with_fix(fix)
     }));
+    findings.extend(mapped_logins::check(configuration, gateway, flow, &connected).await);
     for (alias, cluster) in [source, target] {
         findings.extend(of_security(gateway, alias, cluster));
         match connected(alias) {
@@ -84,6 +86,7 @@ fn of_security(gateway: &Gateway, alias: &str, cluster: &Cluster) -> Vec<Finding
         |found, fix: &str| Finding::new(Level::Warning, alias, CHECK, found).with_fix(fix.to_owned());
     let mut findings = Vec::new();
     if let Some(sasl) = &cluster.sasl
+        && gateway.logins_file.is_none()
         && matches!(sasl.mechanism, Mechanism::Gssapi | Mechanism::AwsMskIam)
     {
         findings.push(warning(
@@ -91,7 +94,7 @@ fn of_security(gateway: &Gateway, alias: &str, cluster: &Cluster) -> Vec<Finding
                 "clients cannot log in with {} through the gateway, because that login is bound to the broker's host name",
                 sasl.mechanism.name()
             ),
-            "Let the gateway's clients use PLAIN, SCRAM or OAUTHBEARER, on a listener that Strait uses too.",
+            "Map their logins with gateway.logins_file, or let them use PLAIN, SCRAM or OAUTHBEARER on a listener that Strait uses too.",
         ));
     }
     let Some(tls) = cluster.client_config().security.tls else { return findings };

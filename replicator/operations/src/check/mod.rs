@@ -15,6 +15,8 @@ mod elections;
 mod features;
 // What the gateway's clients need.
 mod gateway;
+// The gateway's logins file.
+mod mapped_logins;
 // What equal offsets will write.
 mod padding;
 // Missing permissions and their commands.
