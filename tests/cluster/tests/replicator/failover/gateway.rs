@@ -1,7 +1,7 @@
 //! A gateway's clients are not moved into translated schema ids.
 
-use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::fs::{self, File};
+use std::process::{Child, Command};
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -20,39 +20,40 @@ pub(super) struct Gateway(Child, u16);
 impl Gateway {
     /// Starts one for the first flow in a daemon's file. Both clusters must have only the broker 1.
     pub(super) fn beside(daemon: &Strait) -> Result<Self> {
+        Self::with_keys(daemon, "")
+    }
+
+    /// The same with more keys in `[gateway]`. Its file is `gateway.toml` beside the daemon's, and its log is `gateway.log`.
+    pub(super) fn with_keys(daemon: &Strait, keys: &str) -> Result<Self> {
         let port = loop {
             let [first, _, third] = [(); 3].map(|()| ports::free());
             if third == first + 2 {
                 break first;
             }
         };
-        Self::start(daemon, &fs::read_to_string(daemon.log_path().with_file_name("strait.toml"))?, port)
+        Self::start(daemon, &fs::read_to_string(daemon.log_path().with_file_name("strait.toml"))?, port, keys)
     }
 
     /// Replaces the instance by one with another file, at the same address.
     pub(super) fn restart(self, daemon: &Strait, file: &str) -> Result<Self> {
         let port = self.1;
         drop(self);
-        Self::start(daemon, file, port)
+        Self::start(daemon, file, port, "")
     }
 
     pub(super) fn address(&self) -> String {
         format!("127.0.0.1:{}", self.1)
     }
 
-    fn start(daemon: &Strait, file: &str, port: u16) -> Result<Self> {
+    fn start(daemon: &Strait, file: &str, port: u16, keys: &str) -> Result<Self> {
         let own = daemon.log_path().with_file_name("gateway.toml");
         let table =
             format!("[gateway]\nlisten = '127.0.0.1:{port}'\nbroker_ids = '1'\nhttp_listen = '127.0.0.1:0'");
-        fs::write(&own, format!("{file}{table}"))?;
+        fs::write(&own, format!("{file}{table}\n{keys}"))?;
+        let log = File::create(own.with_extension("log"))?;
         let mut command = Command::new(binary::path());
         Ok(Self(
-            command
-                .args(["gateway", "--config"])
-                .arg(own)
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn()?,
+            command.args(["gateway", "--config"]).arg(own).stdout(log.try_clone()?).stderr(log).spawn()?,
             port,
         ))
     }

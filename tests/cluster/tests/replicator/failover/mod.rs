@@ -25,6 +25,8 @@ mod large_move;
 // From a flow with default names to a retired cluster.
 mod life_cycle;
 mod lock_out;
+// The gateway's logins file, and the PROXY protocol.
+mod mapped_logins;
 // Producers that keep their ids.
 mod moving_producers;
 // `strait move`.
