@@ -8,6 +8,8 @@ mod changes;
 mod first_acls;
 // Rights and logins that do not move.
 mod left_behind;
+// The few ACLs that close a side while the clients of a gateway wait.
+mod wide;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +21,7 @@ pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, Re
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
 pub use left_behind::{Login, Right, topic_acls_only_at};
+pub use wide::{is_wide, keeping_closed, widened};
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,17 +70,21 @@ pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Cl
     let can_be_denied = |acl: &&TopicAcl| acl.principal != EVERYBODY && !own.contains(&acl.principal);
     let writers = ByPattern::of_acls(acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied));
     for topic in topics {
-        for acl in writers.matching(topic) {
-            closing.deny.insert(TopicAcl {
-                topics: TopicPattern::literal(topic),
-                principal: acl.principal.clone(),
-                host: ANY_HOST.to_owned(),
-                operation: Operation::WRITE,
-                permission: Permission::Deny,
-            });
-        }
+        closing
+            .deny
+            .extend(writers.matching(topic).map(|acl| denial(TopicPattern::literal(topic), &acl.principal)));
     }
     closing
+}
+
+fn denial(topics: TopicPattern, principal: &str) -> TopicAcl {
+    TopicAcl {
+        topics,
+        principal: principal.to_owned(),
+        host: ANY_HOST.to_owned(),
+        operation: Operation::WRITE,
+        permission: Permission::Deny,
+    }
 }
 
 /// Restates the ACLs that apply to some topics as literal ACLs. Each pair has a topic's name in `acls` and its new name.

@@ -3,12 +3,12 @@
 //! Kafka has no request that tells a client its principal, and brokers can map a login to any name. So Strait asks a broker for its
 //! permissions. If it has lost one, it takes one DENY after the other back until the permission returns.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_client::{Cluster, Connection, ErrorCode};
-use strait_replicator_core::acl_plan::TopicAcl;
+use strait_replicator_core::acl_plan::{ByPattern, Permission, TopicAcl};
 use strait_wire::message::describe_acls::DescribeAclsRequest;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -27,10 +27,8 @@ pub async fn deny_others(
     missing: &BTreeSet<TopicAcl>,
     needed: bool,
 ) -> Result<Option<String>, AclError> {
-    let topics_of =
-        |acls: &BTreeSet<TopicAcl>| BTreeSet::from_iter(acls.iter().map(|acl| acl.topics.name.clone()));
-    let closed_earlier = topics_of(made.all());
-    let topics = Vec::from_iter(&closed_earlier | &topics_of(missing));
+    let closed_earlier = denied_topics(&made.cluster, made.all()).await;
+    let topics = Vec::from_iter(&closed_earlier | &denied_topics(&made.cluster, missing).await);
     if topics.is_empty() {
         return Ok(None);
     }
@@ -63,6 +61,20 @@ pub async fn deny_others(
     )))
 }
 
+/// The topics that the denials among these ACLs name, and those that had one of their prefixes at the last listing.
+async fn denied_topics(cluster: &Cluster, acls: &BTreeSet<TopicAcl>) -> BTreeSet<String> {
+    let denials = acls.iter().filter(|acl| acl.permission == Permission::Deny);
+    let (prefixed, literal): (Vec<_>, Vec<_>) = denials.partition(|acl| acl.topics.prefix().is_some());
+    let mut topics = BTreeSet::from_iter(literal.into_iter().map(|acl| acl.topics.name.clone()));
+    if !prefixed.is_empty() {
+        let (prefixed, metadata) = (ByPattern::of_acls(prefixed), cluster.metadata().await);
+        topics.extend(
+            metadata.topics.keys().filter(|topic| prefixed.matching(topic).next().is_some()).cloned(),
+        );
+    }
+    topics
+}
+
 /// Waits a moment until every broker has applied this change, and so all earlier ones. Returns whether they have.
 pub async fn await_everywhere(cluster: &Cluster, alias: &str, acl: &TopicAcl, is_present: bool) -> bool {
     let ids = Vec::from_iter(cluster.metadata().await.brokers.keys().copied());
@@ -86,14 +98,21 @@ impl Broker<'_> {
         made: &mut CreatedAcls,
         topic: String,
     ) -> Result<Option<String>, AclError> {
-        let candidates = Vec::from_iter(made.all().iter().filter(|acl| acl.topics.name == topic).cloned());
-        for candidate in candidates {
-            made.delete(|acl| *acl == candidate).await?;
-            self.await_acl(&candidate, false).await?;
-            if self.unwritable(std::slice::from_ref(&topic)).await?.is_empty() {
-                return Ok(Some(candidate.principal));
+        let mut candidates = BTreeMap::<String, BTreeSet<TopicAcl>>::new();
+        for acl in
+            made.all().iter().filter(|acl| acl.permission == Permission::Deny && acl.topics.matches(&topic))
+        {
+            candidates.entry(acl.principal.clone()).or_default().insert(acl.clone());
+        }
+        for (principal, denials) in candidates {
+            made.delete(|acl| denials.contains(acl)).await?;
+            for denial in &denials {
+                self.await_acl(denial, false).await?;
             }
-            made.create(&[candidate].into()).await?;
+            if self.unwritable(std::slice::from_ref(&topic)).await?.is_empty() {
+                return Ok(Some(principal));
+            }
+            made.create(&denials).await?;
         }
         Ok(None)
     }
