@@ -245,6 +245,7 @@ impl Agreement {
         self.route.as_ref().map_or(Gate::CLOSED, |route| Gate {
             term: route.term,
             phase,
+            order: self.directive.as_ref().map(|directive| directive.order).unwrap_or_default(),
             lease: self.lease,
             lapses: self.lapses,
         })

@@ -16,7 +16,7 @@ pub enum Need {
     Nothing,
     /// It is held during a switch, and the switch waits for its response.
     Write,
-    /// The same, and its response is held while transactions end.
+    /// The same, and while transactions end, its producer cannot begin the next one.
     EndTransaction,
     /// It is held during a switch. Its response may depend on other held requests, so the switch does not wait for it.
     Rebalance,

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use strait_failover::gateways::{Phase, Term};
+use strait_failover::gateways::{Order, Phase, Term};
 use strait_replicator_core::lease::{Lease, Moment};
 
 /// A reading of both clocks. The monotonic one stands still while a machine is suspended, and the other one can be set back.
@@ -19,6 +19,8 @@ pub struct Gate {
     pub(crate) term: Term,
     /// It is `Holding` too while the instance cannot tell where clients work.
     pub(crate) phase: Phase,
+    /// That of the newest directive.
+    pub(crate) order: Order,
     pub(crate) lease: Option<Lease<Now>>,
     /// How often the lease has expired, or a failover has abandoned the writes in flight.
     pub(crate) lapses: u64,
@@ -29,6 +31,7 @@ pub struct Gate {
 pub struct Pass {
     term: Term,
     lapses: u64,
+    order: Order,
     is_ending_transactions: bool,
 }
 
@@ -54,14 +57,20 @@ impl Moment for Now {
 }
 
 impl Pass {
-    /// Whether the response to an EndTxn with this pass must wait for [`Gate::lets_transactions_begin`].
+    /// Whether the transaction after an EndTxn with this pass must wait for [`Gate::lets_transactions_begin`].
     pub fn is_ending_transactions(self) -> bool {
         self.is_ending_transactions
     }
 }
 
 impl Gate {
-    pub const CLOSED: Self = Self { term: Term::FIRST, phase: Phase::Holding, lease: None, lapses: 0 };
+    pub const CLOSED: Self = Self {
+        term: Term::FIRST,
+        phase: Phase::Holding,
+        order: Order { operation_started_at_ms: 0, sequence: 0 },
+        lease: None,
+        lapses: 0,
+    };
 
     pub fn term(&self) -> Term {
         self.term
@@ -81,6 +90,7 @@ impl Gate {
         (self.term == term && self.is_open(now)).then_some(Pass {
             term,
             lapses: self.lapses,
+            order: self.order,
             is_ending_transactions,
         })
     }
@@ -105,8 +115,42 @@ impl Gate {
         }
     }
 
-    /// Whether the responses to EndTxn that were held in `term` may go. After a switch, the next transaction begins at the new cluster.
-    pub fn lets_transactions_begin(&self, term: Term) -> bool {
-        self.term != term || matches!(self.phase, Phase::Serving | Phase::Preparing)
+    /// Whether a producer may go on that has ended a transaction with this pass. After a switch, its next one begins at the new cluster.
+    pub fn lets_transactions_begin(&self, ended_with: Pass) -> bool {
+        match self.phase {
+            _ if self.term != ended_with.term => true,
+            Phase::Serving | Phase::Preparing => true,
+            Phase::EndingTransactions => self.order != ended_with.order,
+            Phase::Holding => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strait_replicator_core::lease::LeaseTerms;
+
+    use super::*;
+
+    #[test]
+    fn a_producer_takes_one_step_with_each_directive_until_writes_are_held() {
+        let now = Now::new(0, 0);
+        let gate = |phase, sequence| Gate {
+            phase,
+            order: Order { sequence, ..Order::default() },
+            lease: Some(Lease::new(LeaseTerms::GATEWAY, now)),
+            ..Gate::CLOSED
+        };
+        let pass = gate(Phase::EndingTransactions, 1).pass(Term::FIRST, now).expect("EndTxn is forwarded");
+        let later = [
+            (Phase::EndingTransactions, 1),
+            (Phase::EndingTransactions, 2),
+            (Phase::Holding, 2),
+            (Phase::Serving, 3),
+        ];
+        assert_eq!(
+            later.map(|(phase, sequence)| gate(phase, sequence).lets_transactions_begin(pass)),
+            [false, true, false, true]
+        );
     }
 }

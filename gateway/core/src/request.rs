@@ -41,6 +41,9 @@ pub enum Violation {
     ProducerIdTooLarge(i64),
 }
 
+/// From this version on, each EndTxn raises the epoch, and its response has the next ids (KIP-890).
+const NEW_IDS_VERSION: i16 = 5;
+
 /// A frame of a client, without its length.
 #[derive(Clone, Debug)]
 pub struct Incoming {
@@ -92,6 +95,21 @@ impl Incoming {
 
     pub fn need(&self) -> Need {
         self.need
+    }
+
+    /// Whether it is an EndTxn after which a Produce to any broker can begin the next transaction (KIP-890). Only holding its response
+    /// prevents that. Other producers begin at the coordinator, so their thread can go on, and end the transactions of further producers.
+    pub fn ends_with_new_ids(&self) -> bool {
+        self.need == Need::EndTransaction && self.version() >= NEW_IDS_VERSION
+    }
+
+    pub fn may_begin_transaction(&self) -> bool {
+        matches!(self.key(), ApiKey::ADD_PARTITIONS_TO_TXN | ApiKey::ADD_OFFSETS_TO_TXN)
+    }
+
+    /// No client repeats a LeaveGroup. So one that is held at a switch goes to the old cluster, where the move notices it.
+    pub fn outlasts_term(&self) -> bool {
+        self.key() == ApiKey::LEAVE_GROUP
     }
 
     /// Whether the response has records or offsets from which a consumer takes its position.

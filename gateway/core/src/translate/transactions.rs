@@ -20,8 +20,6 @@ use crate::route::Route;
 use crate::session::{Action, Expected, Noted, Reply, Session};
 
 const NOBODY: i64 = i64::MAX;
-/// From this version on, each EndTxn raises the epoch, and its response has the next ids (KIP-890).
-const NEW_IDS_VERSION: i16 = 5;
 /// Every broker that has that version of EndTxn has this one of InitProducerId.
 const INIT_VERSION: i16 = 4;
 /// The default of Kafka's producer, for one whose InitProducerId no instance has seen.
@@ -175,8 +173,7 @@ pub(super) fn offset_commit(incoming: &Incoming, session: &mut Session) -> Outco
 }
 
 pub(super) fn end(incoming: &Incoming, session: &mut Session) -> Outcome {
-    let (mut request, has_new_ids) =
-        (incoming.body::<EndTxnRequest>()?, incoming.version() >= NEW_IDS_VERSION);
+    let (mut request, has_new_ids) = (incoming.body::<EndTxnRequest>()?, incoming.ends_with_new_ids());
     let (shown, outcome) = ((request.producer_id, request.producer_epoch), Some(request.committed));
     let standing = Standing::of(&session.route, Some(&request.transactional_id), shown)?;
     // The client may be repeating the request that ended its last transaction at the old cluster.

@@ -4,7 +4,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_gateway_core::{Action, Incoming, Need, Pass, Session};
+use strait_gateway_core::{Action, Gate, Incoming, Need, Now, Pass, Session};
 use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frame, Frames, ReadHalf};
 use tokio::sync::{mpsc, oneshot};
@@ -67,6 +67,8 @@ pub(super) struct Requests<'a> {
     /// Writes in the outbox that get no response.
     unanswered: Vec<InFlight>,
     client: Option<CountedClient<'a>>,
+    /// The pass of an EndTxn after which the client must not begin another transaction yet.
+    ended_with: Option<Pass>,
 }
 
 /// Why the loop stops reading although the connection is intact.
@@ -90,7 +92,7 @@ impl<'a> Requests<'a> {
         outbox: Outbox<ToBroker>,
         owing: mpsc::Sender<Owed>,
     ) -> Self {
-        Self { link, frames, outbox, owing, unanswered: Vec::new(), client: None }
+        Self { link, frames, outbox, owing, unanswered: Vec::new(), client: None, ended_with: None }
     }
 
     /// Runs until `stop` completes or the term ends. The responses that are still owed can then be read for as long as the result lives.
@@ -113,6 +115,12 @@ impl<'a> Requests<'a> {
         };
         match interruption {
             Interrupted::Failed(closed) => return Err(closed),
+            Interrupted::Switched(Some(held)) if held.outlasts_term() => {
+                if let Action::Forward(segments, _) = self.session(|session| session.on_request(&held))? {
+                    self.outbox.push(segments, None);
+                }
+                self.flush().await?;
+            }
             Interrupted::Switched(Some(held)) => Box::pin(self.refuse_from(held)).await,
             Interrupted::Stopped | Interrupted::Switched(None) => self.flush().await?,
         }
@@ -207,8 +215,12 @@ impl<'a> Requests<'a> {
             }
             Action::Forward(segments, Some(expected)) => {
                 self.outbox.push(segments, memory);
-                let is_held = incoming.need() == Need::EndTransaction
-                    && write.as_ref().is_some_and(|(pass, _)| pass.is_ending_transactions());
+                let ending =
+                    write.as_ref().map(|(pass, _)| *pass).filter(|pass| pass.is_ending_transactions());
+                let is_held = ending.is_some() && incoming.ends_with_new_ids();
+                if incoming.need() == Need::EndTransaction || incoming.may_begin_transaction() {
+                    self.ended_with = ending.filter(|_| incoming.need() == Need::EndTransaction && !is_held);
+                }
                 // A write behind a held response could not be answered, and the switch would wait for it.
                 let (answered, awaited) = (expected.is_awaited() || is_held).then(oneshot::channel).unzip();
                 let reads_log = incoming.reads_log();
@@ -226,15 +238,24 @@ impl<'a> Requests<'a> {
 
     /// `None` if the request must wait. Otherwise what a write needs until it is answered.
     fn try_admit(&self, incoming: &Incoming) -> Option<Option<(Pass, InFlight)>> {
-        let (traffic, (route, switched_at)) = (&self.link.instance.traffic, &self.link.route);
+        let (traffic, (_, switched_at)) = (&self.link.instance.traffic, &self.link.route);
         if incoming.need() == Need::Nothing {
             let is_early = switched_at.is_some_and(|at| at.elapsed() < REJOIN_DELAY)
                 && self.session(|session| session.is_too_early(incoming));
             return (!is_early).then_some(None);
         }
         let in_flight = traffic.begin_write();
-        let pass = traffic.gate().pass(route.term(), traffic.now())?;
+        let pass = self.pass_for(incoming)(&traffic.gate(), traffic.now())?;
         Some((incoming.need() != Need::Rebalance).then_some((pass, in_flight)))
+    }
+
+    /// Asks a gate whether a write may be forwarded.
+    fn pass_for(&self, incoming: &Incoming) -> impl Fn(&Gate, Now) -> Option<Pass> + use<> {
+        let (term, ended_with) =
+            (self.link.route.0.term(), self.ended_with.filter(|_| incoming.may_begin_transaction()));
+        move |gate: &Gate, now| {
+            gate.pass(term, now).filter(|_| ended_with.is_none_or(|pass| gate.lets_transactions_begin(pass)))
+        }
     }
 
     async fn hold(
@@ -243,13 +264,14 @@ impl<'a> Requests<'a> {
         mut interrupted: Pin<&mut impl Future<Output = Interrupted>>,
     ) -> Result<Option<(Pass, InFlight)>, Interrupted> {
         self.flush().await?;
-        let (instance, (route, switched_at)) = (self.link.instance, &self.link.route);
+        let (instance, (_, switched_at)) = (self.link.instance, &self.link.route);
         let (_held, deadline) = (instance.counters.count_held(), Instant::now() + HOLD_LIMIT);
         loop {
+            let pass_for = self.pass_for(incoming);
             let opened = async {
                 match switched_at.filter(|_| incoming.need() == Need::Nothing) {
                     Some(at) => sleep_until(at + REJOIN_DELAY).await,
-                    None => drop(instance.traffic.at_gate(|gate, now| gate.pass(route.term(), now)).await),
+                    None => drop(instance.traffic.at_gate(pass_for).await),
                 }
             };
             tokio::select! {

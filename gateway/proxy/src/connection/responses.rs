@@ -195,13 +195,16 @@ impl<'a> Responses<'a> {
             hand_over_news(instance, &mut session);
             reply
         };
+        let ended_with =
+            write.as_ref().map(|(pass, _)| *pass).filter(|_| is_held && reply.has_ended_transaction);
         if let Some((pass, in_flight)) = write {
             self.await_verdict(Some(in_flight), move |gate, now| gate.acknowledgement(pass, now)).await?;
         } else if reads_log {
             self.await_verdict(None, move |gate, now| gate.delivery(term, now)).await?;
         }
-        if is_held && reply.has_ended_transaction {
-            Box::pin(self.wait_at_gate(|gate, _| gate.lets_transactions_begin(term).then_some(()))).await?;
+        if let Some(pass) = ended_with {
+            Box::pin(self.wait_at_gate(move |gate, _| gate.lets_transactions_begin(pass).then_some(())))
+                .await?;
         }
         self.outbox.push(reply.segments, memory);
         if reply.is_last {

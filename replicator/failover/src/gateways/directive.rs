@@ -34,7 +34,7 @@ pub enum Phase {
     Serving,
     /// The same, but a switch is about to begin, so they look for the next directive more often.
     Preparing,
-    /// They hold the responses to EndTxn, so that no producer begins another transaction.
+    /// A producer that ends a transaction cannot begin another one, until the next directive of this phase or the end of the hold.
     EndingTransactions,
     /// They also hold all requests that change anything.
     Holding,
