@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strait_failover::gateways::{Offer, SEQUENCES_MS, Used};
+use strait_failover::gateways::{Offer, SEQUENCES_MS, StaticMember, Used};
 use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
 
@@ -49,6 +49,7 @@ pub enum Noted {
     Name(Used),
     /// A topic that the request named only by its id at the cluster.
     TopicId(Uuid),
+    Leader(StaticMember),
 }
 
 /// What becomes of a request.
@@ -117,7 +118,7 @@ pub struct Session {
     news: Vec<Noted>,
     /// The topics of Produce requests with `acks=0` that the broker may yet refuse, and when the last of them was added.
     unanswered: (BTreeSet<Noted>, i64),
-    now_ms: i64,
+    pub(crate) now_ms: i64,
 }
 
 impl Noted {
@@ -298,6 +299,11 @@ impl Session {
         self.noted_bytes += NOTE_BYTES + noted.name_bytes();
         self.noted.insert(noted.clone());
         self.news.push(noted);
+    }
+
+    /// The later response counts, so this is never repeated.
+    pub(crate) fn note_leader(&mut self, member: StaticMember) {
+        self.news.push(Noted::Leader(member));
     }
 
     /// Notes a topic of a message that has either its name or its real id.

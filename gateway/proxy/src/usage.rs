@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Metadata;
-use strait_failover::gateways::{Offer, Usage, Used};
+use strait_failover::gateways::{Offer, StaticMember, Usage, Used};
 use strait_gateway_core::Noted;
 use strait_wire::ids::Uuid;
 
@@ -31,6 +31,7 @@ impl UsageLog {
     pub(crate) fn note(&mut self, noted: Noted, now_ms: i64) {
         let used = match noted {
             Noted::Name(used) => used,
+            Noted::Leader(member) => return self.note_leader(member, now_ms),
             Noted::TopicId(id) => match self.names.get(&id) {
                 Some(name) => Used::Topic(name.clone()),
                 None => return self.unnamed.extend((self.unnamed.len() < MOST_UNNAMED).then_some(id)),
@@ -39,6 +40,11 @@ impl UsageLog {
         if self.usage.note(used, now_ms) {
             self.record = None;
         }
+    }
+
+    pub(crate) fn note_leader(&mut self, member: StaticMember, now_ms: i64) {
+        self.usage.leaders.note(member, now_ms);
+        self.record = None;
     }
 
     /// The topic ids whose names are not known. An empty set needs no listing.

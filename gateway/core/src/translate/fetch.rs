@@ -134,6 +134,9 @@ fn show_epochs(mut batches: &mut [u8], term: Term) {
     }
 }
 
+/// The timestamp with which ListOffsets asks for the end of a partition.
+const LATEST: i64 = -1;
+
 pub(super) fn list_offsets(incoming: &Incoming, session: &mut Session) -> Outcome {
     let mut request: ListOffsetsRequest = incoming.body()?;
     request
@@ -141,10 +144,27 @@ pub(super) fn list_offsets(incoming: &Incoming, session: &mut Session) -> Outcom
         .iter_mut()
         .flat_map(|topic| &mut topic.partitions)
         .for_each(|partition| fence(session, &mut partition.current_leader_epoch));
-    forward(incoming, &request, |response, session| {
-        for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            show_error(session, &mut partition.error_code);
-            session.route.show_epoch(&mut partition.leader_epoch);
+    let (restarts, mut ends) =
+        (&session.route.arrival.restarts, BTreeMap::<String, BTreeMap<i32, i64>>::new());
+    for topic in &request.topics {
+        for index in
+            topic.partitions.iter().filter(|one| one.timestamp == LATEST).map(|one| one.partition_index)
+        {
+            if let Some(end) = restarts.end_for(incoming.client_id(), (&topic.name, index), session.now_ms) {
+                ends.entry(topic.name.clone()).or_default().insert(index, end);
+            }
+        }
+    }
+    forward(incoming, &request, move |response, session| {
+        for topic in &mut response.topics {
+            for partition in &mut topic.partitions {
+                show_error(session, &mut partition.error_code);
+                session.route.show_epoch(&mut partition.leader_epoch);
+                if let Some(end) = ends.get(&topic.name).and_then(|ends| ends.get(&partition.partition_index))
+                {
+                    partition.offset = partition.offset.min(*end);
+                }
+            }
         }
     })
 }

@@ -1,7 +1,7 @@
 //! The members of groups, and their committed offsets. A cluster stores only its own leader epochs, so that clients which read it
 //! directly can use them.
 
-use strait_failover::gateways::{Term, Used};
+use strait_failover::gateways::{StaticMember, Term, Used};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::consumer_group_describe::ConsumerGroupDescribeRequest;
 use strait_wire::message::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
@@ -37,7 +37,13 @@ pub(super) fn join_group(incoming: &Incoming, session: &mut Session) -> Outcome 
     let rebalance_ms =
         if incoming.version() == 0 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
     let (id, timeouts) = (request.group_id.clone(), (request.session_timeout_ms, rebalance_ms));
+    let member = request.group_instance_id.as_deref().map(|instance| StaticMember::new(&id, instance));
     forward(incoming, &request, move |response, session| {
+        if let Some(member) =
+            member.filter(|_| response.error_code == 0 && response.leader == response.member_id)
+        {
+            session.note_leader(member);
+        }
         note_group(session, response.error_code, id, Some(timeouts))
     })
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_wire::ids::Uuid;
 
-use super::{CopiedBatches, SEQUENCES_MS, Term};
+use super::{CopiedBatches, Restarts, SEQUENCES_MS, Term};
 use crate::Offsets;
 
 /// A consumer that has been idle across more failovers than this is not told of the earlier ones.
@@ -45,6 +45,7 @@ pub struct Arrival {
     pub moved_groups: BTreeSet<String>,
     /// The client ids of the members that have no seat. They would keep fetching until their next heartbeat.
     pub rejoining_clients: BTreeSet<String>,
+    pub restarts: Restarts,
 }
 
 /// The ids of one topic.

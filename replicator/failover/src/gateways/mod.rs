@@ -11,6 +11,10 @@ mod attendance;
 mod copied_batches;
 // What operations tell the instances.
 mod directive;
+// The static members that lead groups.
+mod leaders;
+// Where rejoining members continue without a committed offset.
+mod restarts;
 // What each instance says about itself.
 mod presence;
 // The names of all these records, and reading them.
@@ -22,6 +26,8 @@ pub use arrival::{Arrival, CarriedTransaction, Cuts, LastBatch, Producer, Seats,
 pub use attendance::Attendance;
 pub use copied_batches::{CopiedBatches, MOST_SEQUENCES, SEQUENCES_MS};
 pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
+pub use leaders::{Leaders, StaticMember};
 pub use presence::Presence;
 pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, owner_of};
+pub use restarts::Restarts;
 pub use usage::{Offer, Usage, Use, Used};

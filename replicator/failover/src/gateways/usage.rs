@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Leaders;
+
 /// Topics, groups and users count for this long after their last use.
 const REMEMBERED_MS: i64 = 3_600_000;
 /// A transactional id counts for as long as Kafka keeps it by default, because its producer may be idle.
@@ -58,6 +60,7 @@ pub struct Usage {
     pub overflowed_at_ms: Option<i64>,
     /// By alias. An instance that starts while the standby is down learns here what that cluster supports.
     pub offers: BTreeMap<String, Offer>,
+    pub leaders: Leaders,
     #[serde(skip)]
     bytes: [usize; 4],
 }
@@ -153,6 +156,7 @@ impl Usage {
             }
         }
         self.overflowed_at_ms = self.overflowed_at_ms.max(other.overflowed_at_ms);
+        self.leaders.merge(other.leaders);
         for (alias, offer) in other.offers {
             self.offers.entry(alias).or_insert(offer);
         }
