@@ -68,9 +68,13 @@ const stepTexts = (source, target) => ({
   write_canary: 'Write a test record at the new side',
   await_clients: 'Wait for clients at the new side',
   prepare_gateways: 'Tell the gateway that a move begins',
+  prepare_sides: 'Prepare the ACLs and schemas of the new side',
+  seat_clients: "Recreate the groups and transactional ids of the gateway's clients at the new side",
   hold_gateways: 'Let the gateway hold new writes',
-  carry_clients: "Hand the groups and transactional ids of the gateway's clients to the new side",
+  carry_clients: "Hand the last offsets and sequences of the gateway's clients to the new side",
   switch_gateways: 'Switch the gateway to the new side',
+  open_registry: 'Open the Schema Registry, if there is one',
+  finish_closing: 'Give the standby the ACLs with which it stays closed',
   release_gateways: 'Let the gateway forward what it has held',
 });
 

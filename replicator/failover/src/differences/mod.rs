@@ -11,6 +11,8 @@ mod configs;
 mod records;
 // The offsets of groups.
 mod groups;
+// Transactions that stay open.
+mod transactions;
 // ACLs, users and quotas.
 mod access;
 // Schemas.
@@ -27,6 +29,7 @@ use crate::readiness::Check;
 use crate::readiness::facts::Facts;
 pub use access::{PRESENT, quota_names};
 pub use configs::{COMPARED_CONFIGS, ConfigPair, ConfigPolicy};
+pub use transactions::OPEN_TRANSACTIONS;
 
 /// A stored or served list has at most so many differences in each state.
 const MOST_IN_A_STATE: usize = 200;
@@ -56,6 +59,7 @@ pub enum Kind {
     /// Records that another producer has written to the standby.
     Strays,
     Group,
+    Transaction,
     Acl,
     User,
     Quota,
@@ -67,7 +71,7 @@ impl Kind {
     pub fn check(self) -> Option<Check> {
         match self {
             Self::Topic | Self::Partitions | Self::Replicas | Self::Config => Some(Check::RemoteTopics),
-            Self::LogStart | Self::Records => None,
+            Self::LogStart | Self::Records | Self::Transaction => None,
             Self::Loss => Some(Check::Losses),
             Self::Strays => Some(Check::OtherWriters),
             Self::Group => Some(Check::Groups),
@@ -145,6 +149,7 @@ pub fn list(facts: &Facts) -> Vec<Difference> {
     } else {
         records::compare(facts, &mut found);
         groups::compare(facts, &mut found);
+        transactions::compare(facts, &mut found);
         access::compare(facts, &mut found);
         schemas::compare(facts, &mut found);
     }
@@ -246,8 +251,10 @@ impl Difference {
 
     /// Only a difference with a value can be accepted by its name, because the acceptance is bound to the values.
     fn can_be_accepted(&self) -> bool {
-        matches!(self.state, State::Blocking | State::Warning | State::Unknown)
-            && (self.active.is_some() || self.standby.is_some())
+        matches!(
+            (self.state, self.kind),
+            (State::Blocking | State::Warning | State::Unknown, _) | (State::LeftOut, Kind::Transaction)
+        ) && (self.active.is_some() || self.standby.is_some())
     }
 
     /// Whether it waits for a person although it lets a move pass. The others that do so fail a check of readiness.

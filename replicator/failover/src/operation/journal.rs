@@ -168,6 +168,11 @@ impl Operation {
         self.kind == OperationKind::Failover && !self.is_drill
     }
 
+    /// Whether the clients of a gateway wait from the closing of one side until the other is open. Only quick work is done in between.
+    pub fn holds_clients(&self) -> bool {
+        self.has_gateways && matches!(self.kind, OperationKind::Promote | OperationKind::Failback)
+    }
+
     /// Only a failover of the whole flow takes the place of an unfinished operation, and not that of an equal one.
     pub fn can_supersede(&self, running: &Self) -> bool {
         self.is_emergency()

@@ -131,8 +131,12 @@ pub enum Step {
     WriteCanary,
     /// Of a drill: waits until groups that had members have members there.
     AwaitClients,
-    /// Waits until each instance of the gateway has answered or lost its lease, and does slow work ahead of the pause.
+    /// Waits until each instance of the gateway has answered or lost its lease.
     PrepareGateways,
+    /// Ahead of the gateway's pause, the destination gets its ACLs and the schemas, and the other Schema Registry is closed.
+    PrepareSides,
+    /// Ahead of the pause, the gateway's group members and transactional producers get their seats at the destination.
+    SeatClients,
     /// The gateway lets open transactions end, and then holds all writes.
     HoldGateways,
     /// Gives the gateway's transactional producers and groups their places at the other side.
@@ -141,6 +145,10 @@ pub enum Step {
     SwitchGateways,
     /// The gateway forwards writes again, to the same side as before.
     ReleaseGateways,
+    /// After the pause, the Schema Registry of the active side accepts new schemas.
+    OpenRegistry,
+    /// After the pause, the standby gets the ACLs with which it stays closed.
+    FinishClosing,
 }
 
 impl Step {

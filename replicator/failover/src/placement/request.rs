@@ -28,6 +28,9 @@ pub struct Request {
     pub leaving_since_ms: Option<i64>,
     /// The actions that must not be repeated, once they are done or given up.
     pub(crate) marks: BTreeSet<Action>,
+    /// It has come as far as preparing both sides for the pause of a gateway, which an abort has to take back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_preparing_sides: bool,
     /// Its origin has been closed, or that was given up.
     pub(super) has_closed: bool,
     pub(super) has_tried_opening: bool,
@@ -62,6 +65,7 @@ impl Request {
             finds_unopened: false,
             leaving_since_ms: None,
             marks: BTreeSet::new(),
+            is_preparing_sides: false,
             has_closed: false,
             has_tried_opening: false,
             halted: BTreeSet::new(),

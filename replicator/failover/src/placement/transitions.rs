@@ -149,11 +149,17 @@ impl Placement {
         if action.is_marked() {
             request.marks.insert(action);
         }
+        request.is_preparing_sides |= action == Action::PrepareClosing && request.operation.holds_clients();
         request.has_closed |= action == Action::Close;
         request.has_tried_opening |= action == Action::Open;
-        let origin = request.origin.clone();
+        let (origin, has_moved) = (request.origin.clone(), request.course == Course::Moved);
+        let unopened =
+            (action == Action::OpenRegistry && !is_confirmed).then(|| Box::new(request.operation.clone()));
         let destination = self.other(&origin).to_owned();
         match action {
+            Action::OpenRegistry if !is_confirmed => {
+                self.site_mut(if has_moved { &destination } else { &origin }).must_open = unopened;
+            }
             Action::Open if is_confirmed => self.confirm_open(&destination),
             Action::Reopen if is_confirmed => self.confirm_open(&origin),
             Action::CloseStandby if is_confirmed => self.confirm_closed(&destination),

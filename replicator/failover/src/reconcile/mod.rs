@@ -34,6 +34,9 @@ pub enum Action {
     PrepareGateways,
     /// What would keep producers waiting is done, and what would make the move fail is refused.
     PrepareClosing,
+    /// The destination has the ACLs and the schemas that clients need, and is still closed. The origin takes no new schemas.
+    PrepareSides,
+    SeatClients,
     HoldGateways,
     /// The destination has the offsets of the groups as far as they are known without the origin.
     CommitGroups,
@@ -43,9 +46,13 @@ pub enum Action {
     CarryClients,
     Open,
     SwitchGateways,
+    /// The active side takes new schemas.
+    OpenRegistry,
     MoveGroups,
     WriteCanary,
     AwaitClients,
+    /// The standby is closed as it is between moves.
+    FinishClosing,
     AwaitGroups,
     SendClientsAway,
     Compare,
@@ -72,7 +79,7 @@ pub enum Next {
 pub fn next(placement: &Placement, seen: &BTreeSet<Action>) -> Option<Next> {
     let request = placement.pending()?;
     let Operation { kind, options, is_drill, has_gateways, keeps_both_flows, .. } = request.operation;
-    let is_planned = request.is_planned();
+    let (is_planned, holds_clients) = (request.is_planned(), request.operation.holds_clients());
     let lacks = |action: Action, is_wanted: bool| {
         let is_wanted = is_wanted && !(keeps_both_flows && action.turns_copy());
         (is_wanted && !request.marks.contains(&action) && !seen.contains(&action)).then_some(Next::Do(action))
@@ -98,11 +105,14 @@ pub fn next(placement: &Placement, seen: &BTreeSet<Action>) -> Option<Next> {
             ))
             .or(lacks(Action::CatchUp, kind == OperationKind::Failback))
             .or(lacks(Action::CopyCanary, is_planned && is_drill))
-            .or(lacks(Action::PrepareGateways, is_planned && has_gateways))
+            .or(lacks(Action::PrepareGateways, holds_clients))
             .or(lacks(Action::PrepareClosing, is_planned))
+            .or(lacks(Action::PrepareSides, holds_clients))
+            .or(lacks(Action::SeatClients, holds_clients))
             .or(is_planned.then_some(Next::Enter(Phase::Leaving))),
-        // The clients of a gateway are held before their side is closed, so that they never meet the denial.
-        (Phase::Leaving, _) => lacks(Action::HoldGateways, is_planned && has_gateways)
+        // The clients of a gateway are held before their side is closed, so that they never meet the denial. Whatever takes longer
+        // in a larger installation comes before that, or after they have been let go.
+        (Phase::Leaving, _) => lacks(Action::HoldGateways, holds_clients)
             .or(lacks(Action::Close, true))
             .or(lacks(Action::AwaitQuiet, is_planned))
             .or(lacks(Action::Drain, is_planned))
@@ -112,9 +122,11 @@ pub fn next(placement: &Placement, seen: &BTreeSet<Action>) -> Option<Next> {
         (Phase::Opening, _) => lacks(Action::Open, true)
             .or(lacks(Action::SwitchGateways, has_gateways))
             .or(Some(Next::Enter(Phase::MovingGroups))),
-        (Phase::MovingGroups, _) => lacks(Action::MoveGroups, is_planned)
+        (Phase::MovingGroups, _) => lacks(Action::OpenRegistry, holds_clients)
+            .or(lacks(Action::MoveGroups, is_planned))
             .or(lacks(Action::WriteCanary, is_drill))
             .or(lacks(Action::AwaitClients, is_drill))
+            .or(lacks(Action::FinishClosing, holds_clients))
             .or(lacks(Action::AwaitGroups, is_planned))
             .or(lacks(Action::SendClientsAway, is_planned))
             .or(lacks(Action::Compare, is_planned))
@@ -124,7 +136,9 @@ pub fn next(placement: &Placement, seen: &BTreeSet<Action>) -> Option<Next> {
             .or(lacks(Action::Feed, is_planned && placement.site(&request.origin).wants_copy))
             .or(lacks(Action::Conclude, true)),
         (Phase::Serving, Course::Aborted { .. }) => lacks(Action::Reopen, request.leaving_since_ms.is_some())
-            .or(lacks(Action::ReleaseGateways, has_gateways)),
+            .or(lacks(Action::ReleaseGateways, has_gateways))
+            .or(lacks(Action::OpenRegistry, request.is_preparing_sides))
+            .or(lacks(Action::FinishClosing, request.is_preparing_sides)),
     };
     Some(next.unwrap_or(Next::End))
 }
@@ -247,6 +261,10 @@ impl Action {
             Self::CatchUp => Step::CatchUpBack,
             Self::CopyCanary => Step::CopyCanary,
             Self::PrepareGateways => Step::PrepareGateways,
+            Self::PrepareSides => Step::PrepareSides,
+            Self::SeatClients => Step::SeatClients,
+            Self::OpenRegistry => Step::OpenRegistry,
+            Self::FinishClosing => Step::FinishClosing,
             Self::HoldGateways => Step::HoldGateways,
             Self::CommitGroups => Step::CommitGroups,
             Self::Close => either(Step::CloseSource, Step::CloseTarget),

@@ -241,11 +241,44 @@ fn a_move_shows_the_same_steps_in_both_directions() {
         "check pause_flow close_source count_unsent run_reverse settle_unsent catch_up_back close_target await_quiet_target drain_back \
          open_source sync_groups_back await_groups_back send_clients_away compare_back pause_reverse run_flow"
     );
+    assert_eq!(
+        shown(Promote, true),
+        "check pause_reverse prepare_gateways prepare_sides seat_clients hold_gateways close_source await_quiet_source drain carry_clients \
+         open_target switch_gateways open_registry sync_groups finish_closing await_groups send_clients_away compare pause_flow run_reverse"
+    );
     assert_eq!(shown(Reverse, false), "pause_flow close_source count_unsent run_reverse");
     assert_eq!(
         shown(Failover, true),
         "check hold_gateways commit_groups close_source pause_flow carry_clients open_target switch_gateways"
     );
+}
+
+#[test]
+fn an_abort_lets_held_clients_go_before_it_takes_back_what_was_prepared() {
+    use Action::{
+        Close, FinishClosing, OpenRegistry, PrepareGateways, PrepareSides, ReleaseGateways, Reopen,
+    };
+    for (aborted_in, expected) in [
+        (PrepareGateways, &[ReleaseGateways][..]),
+        (PrepareSides, &[ReleaseGateways, OpenRegistry, FinishClosing]),
+        (Close, &[Reopen, ReleaseGateways, OpenRegistry, FinishClosing]),
+    ] {
+        let (mut pair, mut seen, mut afterwards) = (Pair::new(), BTreeSet::new(), Vec::new());
+        pair.begin("east", Operation { has_gateways: true, ..pair.operation("east", Promote, "") });
+        while let Some(due) = next(&pair.placement, &seen) {
+            if due == Next::Do(aborted_in) {
+                pair.change(|placement| placement.abort("by a person".to_owned(), false));
+                continue;
+            }
+            if let Next::Do(action) = due {
+                seen.insert(action);
+                afterwards
+                    .extend(pair.placement.pending().and_then(Request::aborted_because).map(|_| action));
+            }
+            pair.take(due);
+        }
+        assert_eq!(afterwards, expected, "{aborted_in:?}");
+    }
 }
 
 #[test]

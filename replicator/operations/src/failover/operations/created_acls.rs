@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_failover::operation::{OperationKind, Side};
+use strait_failover::permissions::is_wide;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::denials::CreatedAcls;
 use strait_replicator_flow::state_topic::StateTopic;
@@ -36,7 +37,9 @@ impl Steps {
         if asked.is_partial() || leaves_some {
             let names = made.all().iter().map(|acl| acl.topics.name.clone()).collect();
             let topics = BTreeSet::from_iter(self.topics_with_absent(side, &names).await?);
-            made.retain(|acl| acl.topics.prefix().is_none() && topics.contains(&acl.topics.name));
+            made.retain(|acl| {
+                is_wide(acl) || acl.topics.prefix().is_none() && topics.contains(&acl.topics.name)
+            });
         }
         Ok(made)
     }

@@ -7,6 +7,8 @@ mod accounts;
 mod acl_changes;
 // Where clients work.
 mod active;
+// The slow work before and after the clients of a gateway are held.
+mod around_hold;
 // What the status of a flow says about that.
 mod inactive;
 // A flow that becomes a standby.

@@ -18,6 +18,7 @@ use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::strays::{self, Moment};
 use super::third_cluster::Surroundings;
+use super::writes::{Closing, Opening};
 use super::{FailoverOperations, acl_changes, producer_ids, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
@@ -62,8 +63,10 @@ impl Steps {
             Action::CopyCanary => self.copy_canary(left, findings).await,
             Action::PrepareGateways => Box::pin(gateway()?.prepare()).await,
             Action::PrepareClosing => Box::pin(self.prepare_closing(direction, findings)).await,
+            Action::PrepareSides => Box::pin(self.prepare_sides(findings)).await,
+            Action::SeatClients => Box::pin(gateway()?.seat_clients()).await,
             Action::HoldGateways if is_failover => Box::pin(gateway()?.hold_for_failover()).await,
-            Action::HoldGateways => Box::pin(gateway()?.hold()).await,
+            Action::HoldGateways => Box::pin(gateway()?.hold(began, findings)).await,
             Action::CommitGroups => self.commit_known_groups(findings).await,
             Action::Close => self.close(left, findings).await,
             Action::AwaitQuiet => self.await_quiet(direction, began).await,
@@ -79,6 +82,8 @@ impl Steps {
             Action::CarryClients => Box::pin(gateway()?.carry_clients(findings)).await,
             Action::Open => self.open(left.other(), with, findings).await,
             Action::SwitchGateways => Box::pin(gateway()?.switch()).await,
+            Action::OpenRegistry => Box::pin(self.open_registry(findings)).await,
+            Action::FinishClosing => Box::pin(self.finish_closing(findings)).await,
             Action::MoveGroups if findings.is_closed_to_consumers => unchanged(
                 "the final offsets of the groups were committed before the cluster was opened for writes",
             ),
@@ -113,6 +118,7 @@ impl Steps {
             }
             // A hook may have stopped the producers, even if closing their side has changed nothing.
             Action::Reopen if self.placement()?.site(&self.alias(left)?).must_open.is_none() => unchanged(""),
+            Action::Reopen if self.asked.holds_clients() => self.open_cluster(left, findings).await,
             Action::Reopen => self.let_in(left, findings).await?,
             Action::ReleaseGateways => Box::pin(gateway()?.release()).await,
         }
@@ -157,7 +163,11 @@ impl Steps {
     }
 
     /// Reads and stores the ACLs of the side that clients leave, before closing that side changes them. Each part is done only once.
-    async fn read_permissions(&self, side: Side, findings: &mut Findings) -> Result<Needs, NotDone> {
+    pub(super) async fn read_permissions(
+        &self,
+        side: Side,
+        findings: &mut Findings,
+    ) -> Result<Needs, NotDone> {
         let flow = self.configured_flow()?;
         let outgoing =
             if side == Side::Source { Some(flow) } else { self.context.applied_flow(&flow.reversed().id()) };
@@ -220,6 +230,9 @@ impl Steps {
         }
         deleted_topics::mark_leftovers(self, findings).await?;
         let drained = Box::pin(self.delete(absent?, drained, findings)).await?;
+        if self.asked.holds_clients() {
+            return Ok(drained);
+        }
         let side = if direction == Direction::Forward { Side::Source } else { Side::Target };
         let drained =
             with_schemas(drained, self.copy_schemas(side, self.asked.options.force, findings).await)?;
@@ -249,7 +262,9 @@ impl Steps {
             {
                 findings.note(format!("the copy back may create deleted topics again: {error}"));
             }
-            if !self.switch_point().is_ok_and(|point| point.is_final_for(&operation.id)) {
+            if !operation.holds_clients()
+                && !self.switch_point().is_ok_and(|point| point.is_final_for(&operation.id))
+            {
                 self.mark_schema_leftovers(findings).await;
             }
             self.mark_switch_point(false, findings).await?;
@@ -258,6 +273,9 @@ impl Steps {
             let flow = self.configured_flow()?;
             self.context.control.spread_placement(&flow.source, &flow).await.map_err(NotDone::not_yet)?;
             self.mark_opposite_switch_point().await?;
+        }
+        if operation.holds_clients() {
+            return self.open_cluster(side, findings).await;
         }
         // A registry must not keep producers out, so its error comes last.
         let opened = self.let_in(side, findings).await?;
@@ -288,22 +306,26 @@ impl Steps {
 
     /// Lets applications write at a side. The inner error is that of its Schema Registry, which does not keep them out.
     pub(super) async fn let_in(&self, side: Side, findings: &mut Findings) -> Result<Tried, NotDone> {
-        let operation = &self.asked;
-        let schemas = self.open_schemas(side, operation, findings).await;
+        let schemas = self.open_schemas(side, &self.asked, findings).await;
+        Ok(with_schemas(self.open_cluster(side, findings).await?, schemas))
+    }
+
+    async fn open_cluster(&self, side: Side, findings: &mut Findings) -> Tried {
+        let why = if side == self.asked.kind.leaves() { Opening::AfterAbort } else { Opening::ForArrival };
         // The first record of a producer is to meet these configs, but a failure must not keep the producers out.
         let configured = producer_configs::restore(self, side, findings).await;
-        let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
+        let opened = writes::open(self, side, why, findings).await?;
         self.serve_clients(side).await?;
-        configured?;
-        Ok(with_schemas(opened, schemas))
+        configured.map(|()| opened)
     }
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
     /// stops the producers.
     pub(super) async fn keep_out(&self, side: Side, findings: &mut Findings) -> Tried {
         let operation = &self.asked;
-        let writes::Denied { done, still_open } = writes::close(self, side, findings).await?;
         let is_planned = side == operation.kind.leaves() && operation.kind != OperationKind::Failover;
+        let how = if is_planned && operation.holds_clients() { Closing::Quick } else { Closing::Lasting };
+        let writes::Denied { done, still_open } = writes::close(self, side, how, findings).await?;
         if is_planned && still_open.is_none() {
             return Ok(done);
         }
@@ -331,6 +353,9 @@ impl Steps {
             self.read_permissions(side, findings).await?;
         }
         let closed = self.close_cluster(side, findings).await?;
+        if side == operation.kind.leaves() && operation.holds_clients() {
+            return Ok(closed);
+        }
         with_schemas(closed, self.close_schemas(side, operation, findings).await)
     }
 

@@ -246,8 +246,11 @@ impl<'a> Reconciler<'a> {
         self.journal.waits_for.clear();
         match action {
             Action::Reopen => self.journal.take_back(&[Action::Close.step(kind)], result.is_ok()),
-            Action::ReleaseGateways => {
-                self.journal.take_back(&[Step::PrepareGateways, Step::HoldGateways], result.is_ok())
+            Action::ReleaseGateways => self
+                .journal
+                .take_back(&[Step::PrepareGateways, Step::SeatClients, Step::HoldGateways], result.is_ok()),
+            Action::FinishClosing if self.journal.aborted_because.is_some() => {
+                self.journal.take_back(&[Step::PrepareSides], result.is_ok())
             }
             _ => {}
         }

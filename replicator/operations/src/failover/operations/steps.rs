@@ -19,6 +19,7 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
 use super::directives::Roll;
+use super::gateways::Successors;
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
@@ -46,6 +47,8 @@ pub(super) struct Steps {
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     /// Set once a planned move has had the ACLs synced for the last time.
     pub(super) last_acl_sync: OnceCell<()>,
+    /// Set once the schemas have been copied after the switch of a gateway.
+    pub(super) last_schema_pass: OnceCell<()>,
     /// Set once the saved records of compacted topics have been produced again, with what was done.
     pub(super) compacted_replay: OnceCell<Option<String>>,
     /// Set once the reverse flow has got its positions. Those that it still lacks then are no reason to stop it again.
@@ -68,6 +71,9 @@ pub(super) struct Steps {
     pub(super) searched_for_strays: Mutex<Offsets>,
     pub(super) roll: Roll,
     pub(super) seating: Seating,
+    pub(super) successors: Successors,
+    /// The transactional ids of the gateway's clients whose transactions this move has aborted.
+    pub(super) aborted_transactions: Mutex<BTreeSet<String>>,
 }
 
 impl Steps {
@@ -80,6 +86,7 @@ impl Steps {
             identified: Default::default(),
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
+            last_schema_pass: OnceCell::new(),
             compacted_replay: OnceCell::new(),
             reverse_prepared: OnceCell::new(),
             copied_before_hold: OnceLock::new(),
@@ -94,6 +101,8 @@ impl Steps {
             searched_for_strays: Mutex::default(),
             roll: Roll::default(),
             seating: Seating::default(),
+            successors: Successors::default(),
+            aborted_transactions: Mutex::default(),
         }
     }
 

@@ -1,11 +1,13 @@
 //! Closes and opens a side for the writes of applications, by ACLs.
 
+use std::collections::BTreeSet;
+
 use strait_client::Cluster;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{self, ClusterAcls, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
-use strait_replicator_core::acl_plan::Permission;
-use strait_replicator_flow::denials::{await_everywhere, create_acls, delete_acls, deny_others};
+use strait_replicator_core::acl_plan::{ByPattern, EVERYBODY, Permission, TopicAcl};
+use strait_replicator_flow::denials::{CreatedAcls, await_everywhere, create_acls, delete_acls, deny_others};
 use strait_replicator_flow::flow::acl_as_request;
 
 use super::acl_changes;
@@ -16,6 +18,29 @@ use super::producer_ids;
 use super::steps::Steps;
 use crate::failover::cluster_acls::{self, likely_own_principal, open_to_iam};
 
+/// Kafka's controller scans all ACLs for each one that it deletes, so one attempt to prepare a side deletes at most this many.
+const DELETED_AT_ONCE: usize = 5_000;
+
+/// How a side is closed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Closing {
+    /// With one DENY for each topic and writer, and without the permissions that Strait has granted.
+    Lasting,
+    /// With wide denials, because clients are waiting. They keep their Write permissions, which may be their only source of Describe.
+    Quick,
+    /// As `Lasting`, but only for those whom Strait denies already. That takes back [`Opening::Ahead`].
+    AsBefore,
+}
+
+/// Why a side is opened.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Opening {
+    /// Clients are going to arrive. The side gets their ACLs, and wide denials keep it closed.
+    Ahead,
+    ForArrival,
+    AfterAbort,
+}
+
 /// What ACLs could do on a side.
 pub(super) struct Denied {
     pub(super) done: Done,
@@ -24,7 +49,12 @@ pub(super) struct Denied {
 }
 
 /// Denies writes to those who have the permission on a side.
-pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) -> Result<Denied, NotDone> {
+pub(super) async fn close(
+    steps: &Steps,
+    side: Side,
+    how: Closing,
+    findings: &mut Findings,
+) -> Result<Denied, NotDone> {
     let alias = &steps.alias(side)?;
     let Some(known) = read_acls(&steps.cluster(side).await?, alias).await?.map(|acls| acls.of_topics) else {
         let done = Done { found: "no ACL denies writes".to_owned(), has_changed: false };
@@ -40,18 +70,31 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     if side == steps.asked.kind.leaves() && !granted.is_empty() {
         steps.note_revoked(granted.into_iter()).await?;
     }
-    let revoked = made.delete(|acl| acl.permission == Permission::Allow).await?;
+    let revoked = made.delete(|acl| how != Closing::Quick && acl.permission == Permission::Allow).await?;
     // An ACL outlives its topic, and the copy back creates that topic if applications begin to use it at the other side.
     let topics = steps.topics_with_absent(side, &permissions::writable_names(&known)).await?;
     let configuration = steps.context.control.configuration();
     let own = Vec::from_iter(likely_own_principal(&configuration, alias).await);
-    let closing = permissions::close(&known, &topics, &own);
+    let mut closing = permissions::close(&known, &topics, &own);
+    match how {
+        Closing::Lasting => {}
+        Closing::Quick => {
+            closing.deny = permissions::widened(&closing.deny, &known, &all_topics(steps, side).await?)
+        }
+        Closing::AsBefore => {
+            let denials = ByPattern::of_acls(made.all());
+            closing
+                .deny
+                .retain(|acl| denials.matching(&acl.topics.name).any(|one| one.principal == acl.principal));
+        }
+    }
     // An earlier attempt may have been made before `principal` was set.
     made.delete(|acl| own.contains(&acl.principal)).await?;
     let missing = closing.deny.difference(&known).cloned().collect();
     if let Some(note) = deny_others(&mut made, &missing, true).await? {
         findings.note(note);
     }
+    made.delete(|acl| how != Closing::Quick && permissions::is_wide(acl)).await?;
     findings.denied_acls = made.all().len();
     let found = format!("{} ACLs deny writes to {} topics at {alias}", made.all().len(), topics.len());
     let still_open =
@@ -59,10 +102,16 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     Ok(Denied { done: Done { found, has_changed: revoked > 0 || !made.all().is_empty() }, still_open })
 }
 
-/// Lets applications work at a side. `moves_clients` is false if the side is only opened again by an abort.
-pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, findings: &mut Findings) -> Tried {
+/// The topics of a side's last listing, including those that no flow copies.
+async fn all_topics(steps: &Steps, side: Side) -> Result<Vec<String>, NotDone> {
+    Ok(steps.cluster(side).await?.metadata().await.topics.keys().cloned().collect())
+}
+
+/// Lets applications work at a side.
+pub(super) async fn open(steps: &Steps, side: Side, why: Opening, findings: &mut Findings) -> Tried {
     let (alias, cluster) = (&steps.alias(side)?, steps.cluster(side).await?);
-    let revoked = if moves_clients { steps.revoked_during_stay()? } else { Some(steps.revoked()?) };
+    let revoked =
+        if why == Opening::AfterAbort { Some(steps.revoked()?) } else { steps.revoked_during_stay()? };
     let moves_clients = revoked.is_none();
     let (mut write_permissions, needs) = match (revoked, steps.asked.kind) {
         (Some(revoked), _) => (revoked, Needs::default()),
@@ -78,6 +127,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     };
     let topics = steps.topics_at(side).await?;
     let mut made = steps.created_acls(side, if moves_clients { &topics } else { &[] }).await?;
+    let with_denials = (why == Opening::Ahead).then(|| present.of_topics.clone());
     made.remove_denials_from(&mut present.of_topics);
     let is_failover = moves_clients && steps.asked.kind == OperationKind::Failover;
     if is_failover && write_permissions.is_empty() && lacks_writers(&present, &topics) {
@@ -91,7 +141,9 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     };
     // The permissions for a failover may have been stored before the changes.
     write_permissions.retain(|acl| !changes.delete.contains(acl));
-    let mut lasting = needs.missing_acls(&steps.without_own(alias, present.clone()).await);
+    let mut of_users = steps.without_own(alias, present.clone()).await;
+    of_users.of_topics.retain(|acl| !made.all().contains(acl));
+    let mut lasting = needs.missing_acls(&of_users);
     let ClusterAcls { of_topics: of_new_topics, of_applications: mut locking, .. } =
         cluster_acls::sorted(lasting.clone());
     locking.retain(present.lock_out_matcher());
@@ -115,6 +167,16 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     lasting.retain(|acl| {
         acl.resource_type != cluster_acls::TOPIC || !withheld.topics.contains(&acl.resource_name)
     });
+    let mut opened = &(&present.of_topics - &changes.delete) | &changes.create;
+    opened.extend(cluster_acls::sorted(lasting.clone()).of_topics);
+    let mut grants = &write_permissions - &opened;
+    if let Some(now) = with_denials {
+        // An abort could not take back the users' own topic ACLs, and nothing can deny what everybody may do.
+        lasting.retain(|acl| acl.resource_type != cluster_acls::TOPIC);
+        grants.retain(|acl| acl.principal != EVERYBODY);
+        create_acls(&cluster, alias, &lasting).await?;
+        return grant_behind_denials(steps, side, made, (&now, &present.of_topics), &grants).await;
+    }
     // An ACL of one group that is refused must not keep all producers out.
     let created = create_acls(&cluster, alias, &lasting).await;
     restrict(&cluster, alias, &changes).await?;
@@ -127,9 +189,6 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     // A DENY of the user is gone again if it equals one with which the side was closed.
     let followed =
         create_acls(&cluster, alias, &Vec::from_iter(changes.create.iter().map(acl_as_request))).await;
-    let mut opened = &(&present.of_topics - &changes.delete) | &changes.create;
-    opened.extend(cluster_acls::sorted(lasting.clone()).of_topics);
-    let grants = &write_permissions - &opened;
     made.create(&grants).await?;
     if let Some(last) = grants.last().or(last_denial.as_ref())
         && !await_everywhere(&cluster, alias, last, !grants.is_empty()).await
@@ -151,6 +210,30 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     changed(format!(
         "at {alias}, removed {removed} ACLs that denied Write, and created {granted} ACLs that allow Write and {others} other ACLs"
     ))
+}
+
+/// Replaces Strait's denials with wide ones, which also cover the new `grants`. The side's ACLs are given with and without those denials.
+async fn grant_behind_denials(
+    steps: &Steps,
+    side: Side,
+    mut made: CreatedAcls,
+    (now, without_denials): (&BTreeSet<TopicAcl>, &BTreeSet<TopicAcl>),
+    grants: &BTreeSet<TopicAcl>,
+) -> Tried {
+    let alias = &steps.alias(side)?;
+    let own = Vec::from_iter(likely_own_principal(&steps.context.control.configuration(), alias).await);
+    let wide =
+        permissions::keeping_closed(now, &(without_denials | grants), &all_topics(steps, side).await?, &own);
+    made.create(&(&wide - now)).await?;
+    made.create(grants).await?;
+    let is_replaced = |acl: &&TopicAcl| acl.permission == Permission::Deny && !wide.contains(*acl);
+    let some = BTreeSet::from_iter(made.all().iter().filter(is_replaced).take(DELETED_AT_ONCE).cloned());
+    made.delete(|acl| some.contains(acl)).await?;
+    match made.all().iter().filter(is_replaced).count() {
+        0 => changed(format!("{alias} has the applications' ACLs, and {} ACLs keep it closed", wide.len())),
+        left => Err(NotDone::not_yet(format!("{left} ACLs are still to be deleted at {alias}"))
+            .at(i64::from(u32::MAX).saturating_sub_unsigned(left as u64))),
+    }
 }
 
 fn lacks_writers(acls: &ClusterAcls, topics: &[String]) -> bool {

@@ -18,6 +18,11 @@ pub(super) fn stored(context: &FailoverContext, flow: &str) -> BTreeMap<String, 
     context.control.intact_documents(flow, ACCEPTANCES)
 }
 
+/// For a difference whose values never change.
+pub(in crate::failover) fn is_accepted(context: &FailoverContext, flow: &str, name: &str) -> bool {
+    stored(context, flow).contains_key(name)
+}
+
 impl Evaluations {
     /// Accepts a difference with the values that the clusters have now. `None` if there is no difference of that name.
     pub async fn accept(

@@ -55,6 +55,7 @@ use super::FailoverContext;
 use super::verification::Audits;
 use super::way_back::with_moved_topics;
 use crate::control::ControlError;
+pub(super) use acceptances::is_accepted;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;

@@ -2,6 +2,8 @@
 
 // Describes the start of a term.
 mod arrival;
+// Ends transactions, and holds all writes.
+mod hold;
 // The producers among the gateway's clients.
 mod producers;
 
@@ -17,12 +19,14 @@ use strait_replicator_core::group::GroupState;
 use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
+
+pub(super) use producers::Successors;
 
 use super::directives::Directives;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::listed;
-use super::seating::members;
+use super::seating::{Groups, members};
 use super::steps::Steps;
 use crate::failover::gateway::{obstacle_to_move, synced_groups, unfit_topics};
 use crate::failover::way_back::with_moved_topics;
@@ -31,9 +35,10 @@ use crate::failover::way_back::with_moved_topics;
 const REPORT_AFTER: Duration = Duration::from_secs(1);
 /// How long a step waits for something that it can do without.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// How long one attempt takes producers at the new cluster, before it reports its progress.
+const PRODUCERS_LIMIT: Duration = Duration::from_secs(10);
 /// How long a failover waits for an instance. One that is suspended has lost its lease by then.
 const FAILOVER_PATIENCE: Duration = LeaseTerms::GATEWAY.taken_over_after;
-const TRANSACTION_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The gateway of the pair, for the steps of one operation.
 pub(super) struct GatewaySteps<'a> {
@@ -75,9 +80,12 @@ impl<'a> GatewaySteps<'a> {
     }
 
     async fn direct_all(&self, phase: Phase) -> Result<(), NotDone> {
-        let directive = self.next_directive(phase)?;
-        self.directives.give_everywhere(&directive).await?;
-        self.directives.await_confirmations(&directive, REPORT_AFTER).await
+        self.direct(&self.next_directive(phase)?).await
+    }
+
+    async fn direct(&self, directive: &Directive) -> Result<(), NotDone> {
+        self.directives.give_everywhere(directive).await?;
+        self.directives.await_confirmations(directive, REPORT_AFTER).await
     }
 
     pub(super) async fn prepare(&self) -> Tried {
@@ -110,37 +118,28 @@ impl<'a> GatewaySteps<'a> {
         ))
     }
 
-    /// A producer cannot begin a transaction without the response to its last EndTxn. So the gateway holds those responses until no
-    /// transaction is open, and then holds all writes. If a transaction has slipped in, the next attempt lets it end.
-    pub(super) async fn hold(&self) -> Tried {
-        let (old, alias) = (self.steps.cluster(self.left).await?, self.steps.alias(self.left)?);
-        let open = async || {
-            producers::open(&old, &self.usage()).await.map_err(|error| NotDone::at_cluster(&alias, &error))
-        };
-        let still_open =
-            |ids: &[String]| NotDone::not_yet(format!("transactions are open at {alias}: {}", listed(ids)));
-        let mut ids = open().await?;
-        if !ids.is_empty() {
-            self.direct_all(Phase::EndingTransactions).await?;
-            let ended = async {
-                while !ids.is_empty() {
-                    sleep(TRANSACTION_INTERVAL).await;
-                    ids = open().await?;
-                }
-                Ok::<_, NotDone>(())
-            };
-            match timeout(REPORT_AFTER, ended).await {
-                Ok(ended) => ended?,
-                Err(_) => return Err(still_open(&ids)),
-            }
-        }
-        self.direct_all(Phase::Holding).await?;
-        let ids = open().await?;
-        if !ids.is_empty() {
-            return Err(still_open(&ids));
-        }
-        self.start_seating().await?;
-        changed("the gateway holds all writes, and none of its clients has an open transaction")
+    pub(super) async fn seat_clients(&self) -> Tried {
+        let (groups, successors) = (self.groups().await?, &self.steps.successors);
+        let prepared =
+            timeout(PRODUCERS_LIMIT, successors.prepare((&groups.old, &groups.new), &groups.usage)).await;
+        prepared
+            .unwrap_or_else(|_| {
+                Err("some transactional ids have no producer at the new cluster yet".to_owned())
+            })
+            .map_err(|reason| {
+                NotDone::not_yet(reason).at(i64::try_from(successors.count()).unwrap_or(i64::MAX))
+            })?;
+        let (seated, others) = self.steps.seating.seat_ahead(&groups).await.map_err(NotDone::not_yet)?;
+        let found = format!(
+            "seated {} and the members of {}",
+            counted(successors.count(), "transactional producer"),
+            counted(seated, "group")
+        );
+        changed(if others.is_empty() {
+            found
+        } else {
+            format!("{found}, but not those of {}", listed(&others))
+        })
     }
 
     /// A failover waits for no transaction and no write, and only for the instances that can learn of it.
@@ -167,16 +166,13 @@ impl<'a> GatewaySteps<'a> {
         Ok((self.steps.cluster(self.left).await?, self.steps.cluster(self.left.other()).await?))
     }
 
+    async fn groups(&self) -> Result<Groups, NotDone> {
+        let (old, new) = self.clusters().await?;
+        Ok(Groups { old, new, flow: self.outgoing_flow()?, usage: self.usage() })
+    }
+
     async fn start_seating(&self) -> Result<(), NotDone> {
-        self.steps
-            .seating
-            .start(
-                self.clusters().await?,
-                self.outgoing_flow()?,
-                self.usage(),
-                self.directives.last_arrival()?,
-            )
-            .await;
+        self.steps.seating.start(self.groups().await?, self.directives.last_arrival()?).await;
         Ok(())
     }
 
@@ -197,11 +193,20 @@ impl<'a> GatewaySteps<'a> {
                 (&old, &new),
                 (&self.outgoing_flow()?, &self.usage()),
                 (directive.term, &before),
+                &self.steps.successors,
                 &mut arrival,
             )
             .await
             .map_err(NotDone::not_yet)?;
+            for id in self.steps.aborted_transactions.lock().await.iter() {
+                arrival.transactions.remove(id);
+            }
             let seated = self.steps.seating.result().await?;
+            // Seats that are left over would make the coordinator refuse the offsets of these groups.
+            members::remove(&new, &seated.rejoining_groups)
+                .await
+                .map_err(|error| NotDone::at_cluster(&alias, &error))?;
+            arrival.restarts = seated.restarts;
             seated.notes.into_iter().for_each(|note| findings.note(note));
             (arrival.seats, arrival.rejoining_clients, arrival.last_uncarried) =
                 (seated.seats, seated.rejoining_clients, before.last_uncarried);
@@ -271,9 +276,10 @@ impl<'a> GatewaySteps<'a> {
         if self.steps.asked.kind == OperationKind::Failover {
             return changed(found);
         }
+        self.steps.seating.stop().await;
         // An instance that has yet to switch still forwards heartbeats, and its clients would rejoin if their members were gone.
         let confirmed = self.directives.await_confirmations(&directive, PATIENCE).await;
-        self.remove_members(self.left).await;
+        self.remove_old_members().await;
         changed(confirmed.map_or_else(|missing| format!("{found}, but {missing}"), |()| found.clone()))
     }
 
@@ -307,7 +313,7 @@ impl<'a> GatewaySteps<'a> {
             return unchanged("the gateway was told nothing");
         }
         let directive = self.next_directive(Phase::Serving)?;
-        self.steps.seating.cancel().await;
+        self.steps.seating.stop().await;
         self.directives.give(&directive, &directive.cluster).await?;
         if self.steps.alias(self.left)? == directive.cluster {
             self.remove_members(self.left.other()).await;
@@ -329,12 +335,30 @@ impl<'a> GatewaySteps<'a> {
         Ok(())
     }
 
-    /// Ends the memberships of the gateway's groups at a side. Those that remain end with their sessions.
+    /// Ends the memberships of the gateway's groups at a side.
     async fn remove_members(&self, side: Side) {
         let removed = async {
             let groups = Vec::from_iter(self.usage().groups.into_keys());
             members::remove(&self.steps.cluster(side).await?, &groups).await.map_err(NotDone::not_yet)
         };
+        self.await_removal(side, removed).await;
+    }
+
+    /// The same after a planned switch, at which the instances have passed each held LeaveGroup on to the old cluster.
+    async fn remove_old_members(&self) {
+        let removed = async {
+            let Groups { old, new, usage, .. } = self.groups().await?;
+            let at_old = members::of(&old, &Vec::from_iter(usage.groups.keys().cloned()))
+                .await
+                .map_err(NotDone::not_yet)?;
+            let freed = self.steps.seating.free_seats(&new, &at_old).await;
+            members::remove_listed(&old, at_old).await.and(freed).map_err(NotDone::not_yet)
+        };
+        self.await_removal(self.left, removed).await;
+    }
+
+    /// The memberships that remain end with their sessions.
+    async fn await_removal(&self, side: Side, removed: impl Future<Output = Result<(), NotDone>>) {
         if let Err(error) = timeout(PATIENCE, removed).await.map_err(NotDone::not_yet).flatten() {
             tracing::warn!(flow = self.steps.id, side = side.as_str(), %error, "failed to remove the members of the gateway's groups, so they stay until their sessions end");
         }

@@ -1,6 +1,7 @@
 //! The producers among a gateway's clients: whether they have open transactions, and how they continue at the other cluster.
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -8,6 +9,7 @@ use strait_client::{ClientError, Cluster, ErrorCode, TransactionCoordinator, Tra
 use strait_failover::gateways::{Arrival, LastBatch, MOST_SEQUENCES, Producer, Term, Usage};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_wire::message::describe_transactions::DescribeTransactionsRequest;
 
 use crate::failover::gateway::unfit_topics;
 use crate::failover::operations::outcome::NotDone;
@@ -15,8 +17,20 @@ use crate::failover::operations::progress::{Place, places_of};
 
 /// The number of transactional ids that are asked about at a time.
 const AT_ONCE: usize = 64;
+const IN_ONE_REQUEST: usize = 2_000;
 /// The states in which a transactional id has no open transaction, and all its markers are written.
 const ENDED: [&str; 4] = ["Empty", "CompleteCommit", "CompleteAbort", "Dead"];
+
+/// The producers that a move has got at the new cluster, by transactional id and transaction timeout.
+#[derive(Default)]
+pub(in crate::failover::operations) struct Successors(Mutex<BTreeMap<(String, i32), Producer>>);
+
+/// A transactional id at its coordinator.
+struct Described {
+    state: String,
+    timeout_ms: i32,
+    producer: Producer,
+}
 
 /// The ids of the gateway's clients that have an open transaction.
 pub(super) async fn open(cluster: &Cluster, usage: &Usage) -> Result<Vec<String>, ClientError> {
@@ -28,20 +42,25 @@ pub(super) async fn open(cluster: &Cluster, usage: &Usage) -> Result<Vec<String>
     Ok(open.map(|one| one.transactional_id).filter(|id| usage.transactional_ids.contains_key(id)).collect())
 }
 
-/// Aborts the open transactions of the gateway's clients, as the successor of a producer does.
+/// Aborts the open transactions of the gateway's clients.
 pub(super) async fn abort_open(cluster: &Cluster, usage: &Usage) -> Result<(), ClientError> {
+    abort(cluster, open(cluster, usage).await?).await
+}
+
+/// Aborts transactions as the successor of their producer does.
+pub(super) async fn abort(cluster: &Cluster, ids: Vec<String>) -> Result<(), ClientError> {
     let abort = |id: String| async move {
         let coordinator = TransactionCoordinator::new(cluster.clone(), &id);
         let timeout_ms = coordinator.describe().await?.timeout_ms;
         coordinator.init_producer_id(Duration::from_millis(timeout_ms.unsigned_abs().into())).await.map(drop)
     };
-    stream::iter(open(cluster, usage).await?).map(abort).buffer_unordered(AT_ONCE).try_collect().await
+    stream::iter(ids).map(abort).buffer_unordered(AT_ONCE).try_collect().await
 }
 
 /// Fails if Strait may not describe one of the ids, which a listing would leave out in silence. It also starts the coordinators of a
 /// cluster that has never had a transaction.
 pub(super) async fn check_access(cluster: &Cluster, alias: &str, usage: &Usage) -> Result<(), NotDone> {
-    describe_all(cluster, usage).await.map(drop).map_err(|(id, error)| match error.is_unauthorized() {
+    describe_each(cluster, usage.transactional_ids.keys().cloned().collect()).await.map(drop).map_err(|(id, error)| match error.is_unauthorized() {
         true => NotDone::lasting(format!(
             "the gateway's clients use the transactional id {id}, on which Strait needs Describe and Write at {alias}: {error}"
         )),
@@ -49,25 +68,115 @@ pub(super) async fn check_access(cluster: &Cluster, alias: &str, usage: &Usage) 
     })
 }
 
-/// The ids that the cluster knows.
+/// Those of these ids that the cluster knows, each with a request of its own.
+async fn describe_each(
+    cluster: &Cluster,
+    ids: Vec<String>,
+) -> Result<Vec<(String, Described)>, (String, ClientError)> {
+    let described = ids.into_iter().map(|id| async move {
+        match TransactionCoordinator::new(cluster.clone(), &id).describe().await {
+            Ok(TransactionDescription { state, timeout_ms, identity, .. }) => Ok(Some((
+                id,
+                Described { state, timeout_ms, producer: (identity.producer_id, identity.producer_epoch) },
+            ))),
+            Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::TRANSACTIONAL_ID_NOT_FOUND => {
+                Ok(None)
+            }
+            Err(error) => Err((id, error)),
+        }
+    });
+    let described: Vec<_> = stream::iter(described).buffer_unordered(AT_ONCE).try_collect().await?;
+    Ok(described.into_iter().flatten().collect())
+}
+
+/// The ids of the gateway's clients that the cluster knows. Those that it lists are described many at a time.
 async fn describe_all(
     cluster: &Cluster,
     usage: &Usage,
-) -> Result<BTreeMap<String, TransactionDescription>, (String, ClientError)> {
-    let described =
-        Vec::from_iter(usage.transactional_ids.keys().cloned()).into_iter().map(|id| async move {
-            match TransactionCoordinator::new(cluster.clone(), &id).describe().await {
-                Ok(description) => Ok(Some((id, description))),
-                Err(ClientError::Broker { error, .. })
-                    if error.code == ErrorCode::TRANSACTIONAL_ID_NOT_FOUND =>
-                {
-                    Ok(None)
-                }
-                Err(error) => Err((id, error)),
-            }
-        });
-    let described: Vec<_> = stream::iter(described).buffer_unordered(AT_ONCE).try_collect().await?;
-    Ok(described.into_iter().flatten().collect())
+) -> Result<BTreeMap<String, Described>, (String, ClientError)> {
+    let mut described = BTreeMap::new();
+    let Some(first) = usage.transactional_ids.keys().next() else { return Ok(described) };
+    describe_listed(cluster, usage, &mut described).await.map_err(|error| (first.clone(), error))?;
+    let others =
+        Vec::from_iter(usage.transactional_ids.keys().filter(|id| !described.contains_key(*id)).cloned());
+    described.extend(describe_each(cluster, others).await?);
+    Ok(described)
+}
+
+async fn describe_listed(
+    cluster: &Cluster,
+    usage: &Usage,
+    described: &mut BTreeMap<String, Described>,
+) -> Result<(), ClientError> {
+    let mut by_coordinator = BTreeMap::<i32, Vec<String>>::new();
+    for one in cluster.list_transactions().await? {
+        if usage.transactional_ids.contains_key(&one.transactional_id) {
+            by_coordinator.entry(one.coordinator).or_default().push(one.transactional_id);
+        }
+    }
+    for (coordinator, ids) in by_coordinator {
+        let connection = cluster.connection_to(coordinator).await?;
+        for some in ids.chunks(IN_ONE_REQUEST) {
+            let request = DescribeTransactionsRequest { transactional_ids: some.to_vec() };
+            let states = connection.call(&request).await?.transaction_states.into_iter();
+            described.extend(states.filter(|one| ErrorCode(one.error_code).is_ok()).map(|one| {
+                let producer = (one.producer_id, one.producer_epoch);
+                (
+                    one.transactional_id,
+                    Described {
+                        state: one.transaction_state,
+                        timeout_ms: one.transaction_timeout_ms,
+                        producer,
+                    },
+                )
+            }));
+        }
+    }
+    Ok(())
+}
+
+fn not_carried((id, error): (String, ClientError)) -> String {
+    format!("failed to carry the transactional id {id} across: {error}")
+}
+
+impl Successors {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, i32), Producer>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.lock().len()
+    }
+
+    async fn of(&self, new: &Cluster, id: &str, timeout_ms: i32) -> Result<Producer, String> {
+        let key = (id.to_owned(), timeout_ms);
+        if let Some(known) = self.lock().get(&key).copied() {
+            return Ok(known);
+        }
+        let timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
+        // A new producer fences the one that this id had with another timeout.
+        self.lock()
+            .extract_if((id.to_owned(), i32::MIN)..=(id.to_owned(), i32::MAX), |_, _| true)
+            .for_each(drop);
+        let given = TransactionCoordinator::new(new.clone(), id).init_producer_id(timeout).await;
+        let given = given
+            .map(|one| (one.producer_id, one.producer_epoch))
+            .map_err(|error| not_carried((id.to_owned(), error)))?;
+        self.lock().insert(key, given);
+        Ok(given)
+    }
+
+    /// Takes them before clients are held.
+    pub(super) async fn prepare(
+        &self,
+        (old, new): (&Cluster, &Cluster),
+        usage: &Usage,
+    ) -> Result<(), String> {
+        let described = describe_all(old, usage).await.map_err(not_carried)?.into_iter();
+        let given =
+            described.map(|(id, one)| async move { self.of(new, &id, one.timeout_ms).await.map(drop) });
+        stream::iter(given).buffer_unordered(AT_ONCE).try_collect().await
+    }
 }
 
 /// Gives each transactional id a producer at the new cluster, and notes how far all producers had come. No transaction may be open at
@@ -76,11 +185,10 @@ pub(super) async fn carry(
     (old, new): (&Cluster, &Cluster),
     (flow, usage): (&Flow, &Usage),
     (term, before): (Term, &Arrival),
+    successors: &Successors,
     arrival: &mut Arrival,
 ) -> Result<(), String> {
-    let failed =
-        |id: &str, error: ClientError| format!("failed to carry the transactional id {id} across: {error}");
-    let described = async { describe_all(old, usage).await.map_err(|(id, error)| failed(&id, error)) };
+    let described = async { describe_all(old, usage).await.map_err(not_carried) };
     let (described, sequences) = tokio::try_join!(described, last_batches(old, flow))?;
     // Short-lived producers can leave very many ids behind. Those that were issued last are the most likely to be running.
     let all = sequences
@@ -91,14 +199,9 @@ pub(super) async fn carry(
         .for_each(|(producer, place, last)| arrival.note_last_batch(term, producer, place, last));
     arrival.sequences_at_ms = unix_ms();
     let sequences = &sequences;
-    let carried = described.into_iter().map(
-        |(id, TransactionDescription { state, timeout_ms, identity, .. })| async move {
-            let timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
-            let given = TransactionCoordinator::new(new.clone(), &id)
-                .init_producer_id(timeout)
-                .await
-                .map_err(|error| failed(&id, error))?;
-            let [old, real] = [identity, given].map(|one| (one.producer_id, one.producer_epoch));
+    let carried =
+        described.into_iter().map(|(id, Described { state, timeout_ms, producer: old })| async move {
+            let real = successors.of(new, &id, timeout_ms).await?;
             let last_committed = ["CompleteAbort", "CompleteCommit"]
                 .contains(&state.as_str())
                 .then(|| state == "CompleteCommit");
@@ -109,8 +212,7 @@ pub(super) async fn carry(
                     .carry_transaction((&id, term), (old, real), last_committed, used)
                     .map(|entry| (id, entry)),
             )
-        },
-    );
+        });
     let carried: Vec<_> = stream::iter(carried).buffer_unordered(AT_ONCE).try_collect().await?;
     arrival.transactions = carried.into_iter().flatten().collect();
     Ok(())

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::try_join_all;
-use strait_client::{ClientError, Cluster, Connection, CoordinatorKey, ErrorCode, GroupDescription};
+use strait_client::{
+    ClientError, Cluster, Connection, CoordinatorKey, ErrorCode, GroupDescription, GroupMember,
+};
 use strait_wire::message::consumer_group_describe::{ConsumerGroupDescribeRequest, Member};
 use strait_wire::message::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use strait_wire::message::leave_group::{LeaveGroupRequest, MemberIdentity};
@@ -27,6 +29,22 @@ impl Members {
         }
     }
 
+    pub(super) fn classic(&self) -> &[GroupMember] {
+        match self {
+            Self::Classic(group) => &group.members,
+            Self::Consumer(_) => &[],
+        }
+    }
+
+    pub(super) fn are_consumers(&self) -> bool {
+        !matches!(self, Self::Classic(group) if group.protocol_type != "consumer")
+    }
+
+    /// Whether it is a classic group whose members have no assignments.
+    pub(super) fn is_rebalancing(&self) -> bool {
+        matches!(self, Self::Classic(group) if group.state != "Stable")
+    }
+
     pub(super) fn client_ids(&self) -> Vec<String> {
         match self {
             Self::Classic(group) => group.members.iter().map(|member| member.client_id.clone()).collect(),
@@ -35,7 +53,7 @@ impl Members {
     }
 }
 
-async fn coordinator(cluster: &Cluster, group: &str) -> Result<Connection, ClientError> {
+pub(super) async fn coordinator(cluster: &Cluster, group: &str) -> Result<Connection, ClientError> {
     cluster.connection_to(cluster.find_coordinator(&CoordinatorKey::Group(group.to_owned())).await?).await
 }
 
@@ -68,40 +86,56 @@ async fn of_consumer_protocol(coordinator: &Connection, group: &str) -> Result<V
 
 /// Lets all members of these groups leave. A member that has left already, or that the coordinator keeps, is no error.
 pub(crate) async fn remove(cluster: &Cluster, groups: &[String]) -> Result<(), ClientError> {
-    let removed = of(cluster, groups).await?.into_iter().map(async |(group_id, members)| {
-        let coordinator = coordinator(cluster, &group_id).await?;
-        match members {
-            Members::Classic(group) => {
-                for member in group.members {
-                    let mut request = LeaveGroupRequest { group_id: group_id.clone(), ..Default::default() };
-                    match coordinator
-                        .version_of::<LeaveGroupRequest>()
-                        .is_ok_and(|version| version >= SEVERAL_MEMBERS)
-                    {
-                        true => request.members.push(MemberIdentity {
-                            member_id: member.member_id,
-                            group_instance_id: member.group_instance_id,
-                            reason: None,
-                        }),
-                        false => request.member_id = member.member_id,
-                    }
-                    coordinator.call(&request).await?;
-                }
-            }
-            Members::Consumer(members) => {
-                for Member { member_id, instance_id, .. } in members {
-                    let request = ConsumerGroupHeartbeatRequest {
-                        group_id: group_id.clone(),
-                        member_id,
-                        instance_id,
-                        member_epoch: LEAVE,
-                        ..Default::default()
-                    };
-                    coordinator.call(&request).await?;
-                }
-            }
-        }
-        Ok::<_, ClientError>(())
+    remove_listed(cluster, of(cluster, groups).await?).await
+}
+
+/// The same for only these members.
+pub(crate) async fn remove_listed(
+    cluster: &Cluster,
+    groups: BTreeMap<String, Members>,
+) -> Result<(), ClientError> {
+    let removed = groups.into_iter().map(async |(group_id, members)| match members {
+        Members::Classic(group) => remove_classic(cluster, &group_id, &group.members).await,
+        Members::Consumer(members) => remove_consumers(cluster, &group_id, &members).await,
     });
     try_join_all(removed).await.map(drop)
+}
+
+pub(super) async fn remove_classic(
+    cluster: &Cluster,
+    group: &str,
+    members: &[GroupMember],
+) -> Result<(), ClientError> {
+    if members.is_empty() {
+        return Ok(());
+    }
+    let coordinator = coordinator(cluster, group).await?;
+    for GroupMember { member_id, group_instance_id, .. } in members.iter().cloned() {
+        let mut request = LeaveGroupRequest { group_id: group.to_owned(), ..Default::default() };
+        match coordinator.version_of::<LeaveGroupRequest>().is_ok_and(|version| version >= SEVERAL_MEMBERS) {
+            true => request.members.push(MemberIdentity { member_id, group_instance_id, reason: None }),
+            false => request.member_id = member_id,
+        }
+        coordinator.call(&request).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn remove_consumers(
+    cluster: &Cluster,
+    group: &str,
+    members: &[Member],
+) -> Result<(), ClientError> {
+    let coordinator = coordinator(cluster, group).await?;
+    for Member { member_id, instance_id, .. } in members.iter().cloned() {
+        let request = ConsumerGroupHeartbeatRequest {
+            group_id: group.to_owned(),
+            member_id,
+            instance_id,
+            member_epoch: LEAVE,
+            ..Default::default()
+        };
+        coordinator.call(&request).await?;
+    }
+    Ok(())
 }
