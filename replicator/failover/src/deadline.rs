@@ -17,7 +17,7 @@ const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
 const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
 /// A planned move holds the clients of a gateway for at most this long before it opens a side. The requests of franz-go time out after
 /// 10 s, and the rest is needed to open either side.
-const HOLD_LIMIT: Duration = Duration::from_secs(7);
+pub const HOLD_LIMIT: Duration = Duration::from_secs(7);
 
 /// The limits of one action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl Deadline {
             Action::Feed | Action::FeedStandby => (scale.apply(limit), scale.apply(limit) + margin),
             _ => (limit, limit + margin),
         };
-        let holds_clients = operation.has_gateways && request.is_planned() && request.course == Course::Asked;
+        let holds_clients = operation.holds_clients() && request.course == Course::Asked;
         let held_since_ms = request.leaving_since_ms.filter(|_| holds_clients);
         let for_held_clients =
             held_since_ms.map(|since_ms| HOLD_LIMIT.saturating_sub(now_ms.since(since_ms)));

@@ -365,6 +365,11 @@ fn tell_list(what: &str, names: &[String]) {
 
 /// Says what somebody has to know before confirming an operation.
 pub(super) fn tell_warnings(plan: &Plan) {
+    if let Some(seconds) = plan.pause_ms.map(|pause_ms| f64::from(pause_ms) / 1_000.0) {
+        output::tell(&format!(
+            "the gateway's clients wait for about {seconds:.1} s, and until their open transactions have ended"
+        ));
+    }
     for warning in &plan.warnings {
         output::tell(&format!("warning: {warning}"));
     }

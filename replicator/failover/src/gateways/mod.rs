@@ -13,6 +13,8 @@ mod copied_batches;
 mod directive;
 // The static members that lead groups.
 mod leaders;
+// How long clients wait in a planned move.
+mod pause;
 // Where rejoining members continue without a committed offset.
 mod restarts;
 // What each instance says about itself.
@@ -27,6 +29,7 @@ pub use attendance::Attendance;
 pub use copied_batches::{CopiedBatches, MOST_SEQUENCES, SEQUENCES_MS};
 pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
 pub use leaders::{Leaders, StaticMember};
+pub use pause::PauseFacts;
 pub use presence::Presence;
 pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, owner_of};
 pub use restarts::Restarts;

@@ -45,6 +45,7 @@ pub(crate) struct Plan {
     pub(crate) can_abort_before: Option<String>,
     pub(crate) refused: Option<String>,
     pub(crate) way_back: Option<String>,
+    pub(crate) pause_ms: Option<u32>,
     #[serde(default)]
     pub(crate) split_groups: Vec<String>,
     #[serde(default)]

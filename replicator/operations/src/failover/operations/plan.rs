@@ -1,8 +1,13 @@
 //! The dry run of an operation.
 
+use std::time::Duration;
+
 use serde::Serialize;
+use strait_client::{Cluster, IsolationLevel};
 use strait_failover::admission::Elsewhere;
+use strait_failover::deadline::HOLD_LIMIT;
 use strait_failover::differences;
+use strait_failover::gateways::PauseFacts;
 use strait_failover::operation::{Operation, OperationKind, Side, Step, Unsent};
 use strait_failover::readiness::Readiness;
 use strait_failover::reconcile::planned_steps;
@@ -11,11 +16,12 @@ use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::deleted_topics;
+use super::outcome::NotDone;
 use super::request::{Chosen, Occasion, OperationError};
 use super::steps::{LISTING_LIMIT, Steps};
 use super::third_cluster::Surroundings;
@@ -41,6 +47,9 @@ pub struct Plan {
     pub way_back: &'static str,
     /// Groups that read topics which move as well as topics which stay, and so have to run at both sides.
     pub split_groups: Vec<String>,
+    /// An estimate of how long the clients of a gateway wait, without the time that their open transactions need to end. Null if the
+    /// operation is no planned move with a gateway, or if a warning says that this is not known.
+    pub pause_ms: Option<u64>,
     /// What to consider before beginning.
     pub warnings: Vec<String>,
     pub readiness: Option<Readiness>,
@@ -54,7 +63,54 @@ pub struct TopicNames {
     pub target: String,
 }
 
+impl Steps {
+    async fn estimate_pause(&self, readiness: Option<&Readiness>) -> Result<Duration, NotDone> {
+        let drain =
+            readiness.and_then(|readiness| Duration::try_from_secs_f64(readiness.drain_seconds?).ok());
+        let drain = drain
+            .ok_or_else(|| NotDone::not_yet("readiness does not know when the copy would have caught up"))?;
+        let leg = self.leg(self.asked.kind.leaves().outgoing()).await?;
+        let round_trip = round_trip(&leg.source).await?.max(round_trip(&leg.target).await?);
+        let (topics, began) = (leg.topics().await?, Instant::now());
+        leg.ends(&topics, IsolationLevel::ReadUncommitted).await?;
+        Ok(PauseFacts { round_trip, listing: began.elapsed(), drain }.estimate())
+    }
+}
+
+/// The quickest of a few small requests.
+async fn round_trip(cluster: &Cluster) -> Result<Duration, NotDone> {
+    let mut quickest = Duration::MAX;
+    for _ in 0..3 {
+        let began = Instant::now();
+        cluster.refresh(Some(&[])).await.map_err(NotDone::not_yet)?;
+        quickest = quickest.min(began.elapsed());
+    }
+    Ok(quickest)
+}
+
 impl FailoverOperations {
+    /// The estimated pause of a gateway's clients, and a warning if it is too long or not known.
+    async fn preview_pause(
+        &self,
+        operation: &Operation,
+        readiness: Option<&Readiness>,
+    ) -> (Option<Duration>, Option<String>) {
+        let steps = Steps::new(self.context.clone(), operation);
+        let estimated =
+            timeout(steps.scale().apply(LISTING_LIMIT), Box::pin(steps.estimate_pause(readiness))).await;
+        match estimated.map_err(NotDone::not_yet).flatten() {
+            Ok(pause) => {
+                let warning = format!(
+                    "the move will probably be aborted, because it holds the gateway's clients for at most {HOLD_LIMIT:?}"
+                );
+                (Some(pause), (pause > HOLD_LIMIT).then_some(warning))
+            }
+            Err(error) => {
+                (None, Some(format!("it is not known how long the gateway's clients would wait: {error}")))
+            }
+        }
+    }
+
     pub(super) fn estimated_loss(&self, flow: &str) -> String {
         // A flow that is held has measured nothing of what its source has accepted since.
         let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.wanted(flow).is_held);
@@ -178,6 +234,11 @@ impl FailoverOperations {
             }
         }
         warnings.extend(deleted);
+        let (pause, about_pause) = match refused.is_none() && scoped.holds_clients() {
+            true => self.preview_pause(&scoped, readiness.as_ref()).await,
+            false => (None, None),
+        };
+        warnings.extend(about_pause);
         if refused.is_none() && asked.kind != OperationKind::Reverse {
             let retention = self.preview_retention(&scoped).await;
             let listed = readiness.iter().flat_map(|readiness| readiness.differences.clone());
@@ -278,6 +339,7 @@ impl FailoverOperations {
                 WayBack::Unfit { .. } => "unfit",
             },
             split_groups,
+            pause_ms: pause.and_then(|pause| u64::try_from(pause.as_millis()).ok()),
             warnings,
             readiness,
         })
