@@ -60,15 +60,15 @@ impl Reader {
 /// By group and partition: an offset with its metadata.
 pub type Commits = BTreeMap<String, BTreeMap<Place, (i64, String)>>;
 
-/// Takes the groups of a cluster that has lost records back to where its logs are intact. Also returns the groups that need this and have
-/// members, for which Kafka accepts no commit.
+/// Takes the groups of a cluster that has lost records back to where its logs are intact. Also returns those of them that have
+/// members. Kafka accepts no commit before these have left, and they would not read it either.
 pub fn rewind(readers: Vec<Reader>, intact_until: &Offsets) -> (Commits, Vec<String>) {
     let (mut commits, mut active) = (Commits::new(), Vec::new());
     for reader in readers.into_iter().filter(|reader| reader.left_behind.is_none()) {
-        match reader.rewinds(intact_until) {
-            rewinds if rewinds.is_empty() => {}
-            _ if reader.has_members => active.push(reader.id),
-            rewinds => drop(commits.insert(reader.id, rewinds)),
+        let rewinds = reader.rewinds(intact_until);
+        if !rewinds.is_empty() {
+            active.extend(reader.has_members.then(|| reader.id.clone()));
+            commits.insert(reader.id, rewinds);
         }
     }
     (commits, active)
@@ -306,9 +306,9 @@ mod tests {
     }
 
     #[test]
-    fn a_group_beyond_the_damage_is_rewound_or_named() {
+    fn a_group_beyond_the_damage_is_rewound_with_or_without_members() {
         for (offset, has_members, expected) in
-            [(5, true, (None, 0)), (6, false, (Some(5), 0)), (6, true, (None, 1))]
+            [(5, true, (None, 0)), (6, false, (Some(5), 0)), (6, true, (Some(5), 1))]
         {
             let (commits, active) = rewind(vec![reader(offset, has_members)], &[(place(), 5)].into());
             assert_eq!((commits.get("billing").map(|offsets| offsets[&place()].0), active.len()), expected);

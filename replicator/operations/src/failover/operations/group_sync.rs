@@ -323,7 +323,7 @@ impl Steps {
         let rewound = timeout(limit, lost_offsets::rewind_at_target(self, findings)).await;
         if let Err(error) = rewound.map_err(NotDone::not_yet).flatten() {
             findings.note_gap(format!(
-                "Strait could not check whether the offsets of groups lie within the logs of {alias}: {error}"
+                "Strait could not make sure that the offsets of groups lie within the logs of {alias}: {error}"
             ));
         }
         findings.groups = groups.iter().map(known_move).collect();

@@ -45,7 +45,7 @@ pub(super) async fn set(steps: &Steps, starting: &Starting, findings: &mut Findi
         let mut intact_until = home_ends.clone();
         let damaged = refill.iter().flat_map(|repair| repair.places());
         intact_until.extend(damaged.map(|(place, damage)| (place, damage.lost_from)));
-        lost_offsets::rewind_at_source(steps, &intact_until, findings).await?;
+        lost_offsets::rewind_at_source(steps, &intact_until).await?;
     }
     if !starting.is_inverse {
         let Some(repair) = refill else { return Ok(()) };
