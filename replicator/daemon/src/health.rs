@@ -221,9 +221,11 @@ impl HealthSource {
                 Some(latest.evaluated_at_ms) > last_step.map(|step| step.started_at_ms).or(one.ended_at_ms)
             })
         });
+        let differences = readiness.iter().flat_map(|latest| &latest.differences);
+        facts.pending_comparison =
+            differences.clone().find(|one| one.awaits_comparison()).map(|one| one.found.clone());
         // A deleted topic is a problem of its own.
-        let undecided = readiness.iter().flat_map(|latest| &latest.differences);
-        let undecided = undecided.filter(|one| one.awaits_decision() && one.kind != Kind::Topic);
+        let undecided = differences.filter(|one| one.awaits_decision() && one.kind != Kind::Topic);
         facts.undecided_differences =
             undecided.map(|one| Finding::new(&one.name, &one.found, one.advice())).collect();
         facts.failed_checks = readiness.map(|latest| {

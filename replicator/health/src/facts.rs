@@ -56,6 +56,8 @@ pub struct FlowFacts {
     pub failed_checks: Option<Vec<Finding>>,
     /// The differences between its clusters that let a move pass, but that nobody has removed or accepted. Each has its name as the subject.
     pub undecided_differences: Vec<Finding>,
+    /// The first thing that Strait has yet to compare between its clusters.
+    pub pending_comparison: Option<String>,
     /// The errors by what is synced, such as `groups` or `acls`.
     pub failed_syncs: BTreeMap<String, String>,
     /// The warning and the error of a background task that keeps failing.

@@ -167,9 +167,10 @@ fn verdict(
     has_problems: bool,
     operation: Option<&RunningOperation>,
 ) -> Verdict {
-    let is_checked =
-        placement.own.flow.is_some_and(|flow| flow.failed_checks.is_some() && flow.audit.partitions() == 0)
-            && operation.is_none();
+    let is_checked = operation.is_none()
+        && placement.own.flow.is_some_and(|flow| {
+            flow.failed_checks.is_some() && flow.pending_comparison.is_none() && flow.audit.partitions() == 0
+        });
     match copy {
         CopyState::Current | CopyState::Unknown if has_problems => Verdict::AtRisk,
         _ if has_problems => Verdict::Unprotected,
@@ -209,6 +210,9 @@ fn notes(facts: &Facts, placement: &Placement<'_>) -> Vec<String> {
             counted(flow.audit.partitions(), "partition"),
             hop.to
         )),
+        Some(flow) if flow.operation.is_none() => notes.extend(
+            flow.pending_comparison.iter().map(|what| format!("Strait has not compared everything: {what}.")),
+        ),
         _ => {}
     }
     notes

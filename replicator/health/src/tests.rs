@@ -132,6 +132,7 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
         (&[|facts| facts.flows[0].failed_checks = None], Unknown, &[], ""),
         (&[|facts| orders(facts).uncopied_records = None], Unknown, &[], ""),
         (&[|facts| facts.flows[0].audit.comparing = 1], Unknown, &[], ""),
+        (&[|facts| facts.flows[0].pending_comparison = Some("ACLs".into())], Unknown, &[], ""),
         (
             &[|facts| {
                 facts.flows[0].open_losses.insert("retention_gap".into(), (1, "orders".into()));

@@ -95,7 +95,7 @@ pub enum State {
     BlocksMove,
     /// Only a person can remove or accept it. The flow is not protected until then, but a move is possible.
     Warning,
-    /// Strait could not read one of the sides, or has yet to. A failed read counts like a warning.
+    /// Strait could not read one of the sides, or has yet to. A failed read counts like a warning, and otherwise the verdict is unknown.
     Unknown,
     /// A person has accepted these very values.
     Accepted,
@@ -159,10 +159,7 @@ pub fn list(facts: &Facts) -> Vec<Difference> {
 
 /// One list from those of several workers. `has_first_shard` says that one of them syncs groups, permissions and schemas.
 pub(crate) fn merged(lists: impl Iterator<Item = Difference>, has_first_shard: bool) -> Vec<Difference> {
-    let is_known = |one: &Difference| {
-        has_first_shard && one.state == State::Unknown && one.name.rsplit('/').next() == Some(ELSEWHERE)
-    };
-    distinct(lists.filter(|one| !is_known(one)).collect())
+    distinct(lists.filter(|one| !(has_first_shard && one.is_compared_elsewhere())).collect())
 }
 
 /// Keeps the most urgent difference of each name, and sorts them by urgency.
@@ -260,6 +257,18 @@ impl Difference {
     /// Whether it waits for a person although it lets a move pass. The others that do so fail a check of readiness.
     pub fn awaits_decision(&self) -> bool {
         matches!(self.state, State::Warning | State::Unknown) && self.accept_with.is_some()
+    }
+
+    /// Whether Strait has yet to compare something on which the verdict depends. It measures the lag apart from this list.
+    pub fn awaits_comparison(&self) -> bool {
+        self.state == State::Unknown
+            && self.accept_with.is_none()
+            && self.kind.check().is_some()
+            && !self.is_compared_elsewhere()
+    }
+
+    fn is_compared_elsewhere(&self) -> bool {
+        self.state == State::Unknown && self.name.rsplit('/').next() == Some(ELSEWHERE)
     }
 
     /// Why a person cannot accept it by its name. `None` if they can, or have done so.

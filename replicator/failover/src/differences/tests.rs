@@ -199,6 +199,20 @@ fn a_refusal_advises_force_only_if_acceptances_would_not_do() {
 }
 
 #[test]
+fn only_what_this_daemon_will_compare_keeps_the_verdict_unknown() {
+    let cases: [(fn(&mut Facts), bool); 4] = [
+        (|_| {}, false),
+        (|facts| facts.groups.awaits_sync = true, true),
+        (|facts| facts.is_synced_elsewhere = true, false),
+        (|facts| facts.log_starts = Err("refused".to_owned()), false),
+    ];
+    for (fault, is_pending) in cases {
+        let found = list(&with(fault));
+        assert_eq!(found.iter().any(Difference::awaits_comparison), is_pending, "{found:?}");
+    }
+}
+
+#[test]
 fn a_name_is_safe_in_a_shell_and_a_terminal() {
     let mut facts = with(|facts| facts.groups.groups = vec![group(GroupState::NoMapping)]);
     facts.groups.groups[0].id = "a/b *'$\u{1b}#%".to_owned();

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use strait_failover::readiness::facts::UnsyncedFacts;
 use strait_failover::readiness::facts::{
-    ClusterFacts, CopyFacts, Facts, Known, Outage, SelectionFacts, SourceTopic,
+    ClusterFacts, CopyFacts, Facts, Known, Outage, SelectionFacts, SourceTopic, SyncState, UnsyncedFacts,
 };
 use strait_failover::scale::Scale;
 use strait_failover::verification::FindingKind;
@@ -250,12 +249,13 @@ async fn status_after_start(daemon: &DaemonStatus, flow: &Flow, scale: Scale) ->
         let shows_nothing =
             [StateName::Waiting, StateName::Paused].contains(&status.state) && status.partitions.is_empty();
         let shows_ended_pause = status.state == StateName::Paused && flow.paused_topics.is_empty();
-        let awaits_schemas = status.schemas.state == SchemasState::Waiting
-            && status.state == StateName::Running
-            && !status.is_synced_elsewhere;
+        let awaits_sync = status.state == StateName::Running
+            && !status.is_synced_elsewhere
+            && (status.schemas.state == SchemasState::Waiting
+                || synced::facts(&status).iter().any(|one| one.state == SyncState::Waiting));
         let may_be_starting = !flow.paused
             && status.last_error.is_none()
-            && (shows_nothing || shows_ended_pause || status.awaits_group_sync() || awaits_schemas);
+            && (shows_nothing || shows_ended_pause || status.awaits_group_sync() || awaits_sync);
         if !may_be_starting || !wait.pause().await {
             return Some(status);
         }

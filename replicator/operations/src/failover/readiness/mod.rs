@@ -303,10 +303,13 @@ impl Evaluations {
             loop {
                 self.renew(id, &known).await;
                 let partitions = lock(&known.history).partitions;
-                tokio::time::sleep(
-                    INTERVAL + Duration::from_secs((partitions / PARTITIONS_PER_SECOND) as u64),
-                )
-                .await;
+                // The verdict is unknown until the next look.
+                let is_pending = lock(&known.latest).as_ref().is_some_and(|checked| {
+                    checked.own.readiness.differences.iter().any(|one| one.awaits_comparison())
+                });
+                let pause = if is_pending { SECOND_LOOK } else { INTERVAL };
+                tokio::time::sleep(pause + Duration::from_secs((partitions / PARTITIONS_PER_SECOND) as u64))
+                    .await;
             }
         };
         tokio::join!(looking, history::keep(&self.context, id, &known.history));
