@@ -200,7 +200,7 @@ fn a_refusal_advises_force_only_if_acceptances_would_not_do() {
 
 #[test]
 fn only_what_this_daemon_will_compare_keeps_the_verdict_unknown() {
-    let cases: [(fn(&mut Facts), bool); 4] = [
+    let cases: [(Fault, bool); 4] = [
         (|_| {}, false),
         (|facts| facts.groups.awaits_sync = true, true),
         (|facts| facts.is_synced_elsewhere = true, false),

@@ -34,13 +34,11 @@ pub(in crate::failover) struct NotDone {
     pub(super) progress: i64,
     /// Trying again would help only if somebody changes something.
     pub(super) is_lasting: bool,
-    /// The step waits for a timeout of a broker, so its own deadline does not run.
-    pub(super) awaits_timeout: bool,
 }
 
 impl NotDone {
     pub(super) fn not_yet(reason: impl Display) -> Self {
-        Self { reason: reason.to_string(), progress: 0, is_lasting: false, awaits_timeout: false }
+        Self { reason: reason.to_string(), progress: 0, is_lasting: false }
     }
 
     /// A request to a cluster has failed.
@@ -50,11 +48,6 @@ impl NotDone {
 
     pub(super) fn lasting(reason: impl Display) -> Self {
         Self { is_lasting: true, ..Self::not_yet(reason) }
-    }
-
-    /// The caller bounds this wait.
-    pub(super) fn until_timeout(reason: impl Display) -> Self {
-        Self { awaits_timeout: true, ..Self::not_yet(reason) }
     }
 
     pub(super) fn at(self, progress: i64) -> Self {

@@ -30,8 +30,6 @@ use crate::wait::Wait;
 
 /// Between attempts of an action, and between looks for a request to abort.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// Between attempts of an action that waits for a timeout of a broker.
-const TIMEOUT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The stored operation, with the [`Request::revision`] that it describes.
 const JOURNAL: &Document<Journal> = &Document::new("operation");
@@ -311,7 +309,7 @@ impl<'a> Reconciler<'a> {
             if self.findings != found_before {
                 findings::keep(self.context, &self.journal, &self.findings).await?;
             }
-            let NotDone { reason, progress, is_lasting, awaits_timeout } = match tried {
+            let NotDone { reason, progress, is_lasting } = match tried {
                 Ok(Ok(done)) => return Ok(Attempts::Done(done)),
                 Ok(Err(not_done)) => not_done,
                 Err(because) => return Ok(Attempts::AbortAsked(because)),
@@ -319,8 +317,8 @@ impl<'a> Reconciler<'a> {
             if left_for_clients() == Some(Duration::ZERO) {
                 continue;
             }
-            if progress > reached || awaits_timeout {
-                (reached, progressed_at) = (progress.max(reached), Instant::now());
+            if progress > reached {
+                (reached, progressed_at) = (progress, Instant::now());
             }
             if is_lasting || progressed_at.elapsed() >= deadline.without_progress {
                 return Ok(Attempts::Over(reason));
@@ -332,7 +330,7 @@ impl<'a> Reconciler<'a> {
             if self.request_unless_changed().is_none() {
                 return Ok(Attempts::Outdated);
             }
-            sleep(if awaits_timeout { pause.max(TIMEOUT_INTERVAL) } else { pause }).await;
+            sleep(pause).await;
         }
     }
 
