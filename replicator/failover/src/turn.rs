@@ -60,6 +60,7 @@ pub fn check(
         }
         _ if is_outbound => return Ok(()),
         OperationKind::Failback if have_arrived && !placement.is_left(source) => WrongTurn::MovedByOpposite,
+        OperationKind::Reverse if placement.allows_reverse(source) => return Ok(()),
         _ if !placement.is_left(source) => WrongTurn::NotMoved,
         OperationKind::Failback if operation.others_at_target().is_open_ended() && !is_copied_back => {
             WrongTurn::SourceOutdated

@@ -285,6 +285,12 @@ impl Placement {
         }
     }
 
+    /// Whether a reverse can have work at this cluster. If only some topics have failed over from it, their partitions may still be blocked
+    /// when it no longer counts as left.
+    pub fn allows_reverse(&self, cluster: &str) -> bool {
+        self.is_left(cluster) || !self.site(cluster).blocked_by.is_empty()
+    }
+
     /// Whether new topics and restored ACLs at this cluster are to be closed as well. A cluster that a user's own flow copies from may
     /// have applications of its own.
     pub fn keeps_closed(&self, cluster: &str) -> bool {

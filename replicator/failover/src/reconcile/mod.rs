@@ -179,7 +179,7 @@ pub fn chores<'a>(placement: &'a Placement, seen: impl Fn(&str) -> Seen, now_ms:
             Some(by) if are_both_up || here.answers && by.is_emergency() => chores.push(Chore::Open(cluster)),
             _ => {}
         }
-        if !are_both_up || !placement.is_left(cluster) {
+        if !are_both_up || !placement.allows_reverse(cluster) {
             continue;
         }
         chores.extend(site.must_close.then_some(Chore::Close(cluster)));

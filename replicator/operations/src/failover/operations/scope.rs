@@ -53,9 +53,11 @@ impl FailoverOperations {
     pub(super) fn standby_topics(&self, flow: &Flow) -> TopicSet {
         let (control, opposite) = (&self.context.control, self.context.applied_flow(&flow.reversed().id()));
         let wanted = control.wanted(&flow.id());
-        let unfed = opposite
-            .filter(|_| wanted.is_derived)
-            .and_then(|opposite| remote_set(&opposite, &control.wanted(&opposite.id()).unfed).ok());
+        let unfed = opposite.filter(|_| wanted.is_derived).and_then(|opposite| {
+            let Wanted { unfed, blocked_by, .. } = control.wanted(&opposite.id());
+            let blocked = blocked_by.into_iter().filter(|_| wanted.split().is_some()).map(|open| open.topic);
+            Some(remote_set(&opposite, &unfed).ok()?.with(&TopicSet::only(blocked.collect())))
+        });
         unfed.filter(|topics| !topics.is_empty()).unwrap_or(wanted.at_target)
     }
 
