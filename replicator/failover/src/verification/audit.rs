@@ -27,6 +27,8 @@ pub struct Look {
     pub remote_topic_id: u64,
     /// Changes with each move that involves one of the flow's clusters; 0 if there has been none.
     pub era: i64,
+    /// Such a move has involved the target, so applications may rightly have written there.
+    pub may_have_served: bool,
     /// When clients last moved between the flow's clusters; 0 if they have not.
     pub moved_at_ms: i64,
     pub at_ms: i64,
@@ -126,8 +128,7 @@ impl PartitionAudit {
         let continues_copy = look.era == 0 && begin.target > 0 && begin.source > look.source_start;
         let copies_all = [0, look.source_start].contains(&begin.source);
         let earlier_from = (look.era == 0 && begin.target > 0 && copies_all).then_some(0);
-        // Applications have rightly written there while it was the active side.
-        let writers_until = if look.era == 0 { begin.target } else { look.target_log.end };
+        let writers_until = if look.may_have_served { look.target_log.end } else { begin.target };
         Self {
             remote_topic_id: look.remote_topic_id,
             era: look.era,
@@ -155,7 +156,10 @@ impl PartitionAudit {
         let deletions = has_kept_watch.then_some(self.deletions);
         let late_reads = self.late_reads_after(look, has_kept_watch);
         if (self.remote_topic_id, self.era) != (look.remote_topic_id, look.era) {
+            let is_same_log = self.remote_topic_id == look.remote_topic_id && !has_restarted;
+            let searched_until = if is_same_log { self.writers_until } else { 0 };
             *self = Self::new(look);
+            self.writers_until = self.writers_until.max(searched_until);
         } else if has_restarted {
             let has_passed_copy = self.has_passed_other_copy(begin) && look.era == 0;
             let from = match has_passed_copy {
@@ -379,6 +383,7 @@ mod tests {
     fn look((source, target): (i64, i64), source_start: i64, era: i64) -> Look {
         Look {
             era,
+            may_have_served: era > 0,
             map: MapOutline { begin: Bound { source, target }, gaps: Vec::new() },
             position: OffsetPair { source: 50_000, target: 50_000 },
             source_start,
@@ -452,6 +457,18 @@ mod tests {
             audit.follow(&with_gaps(1));
             assert_eq!(audit.unexplained(&with_gaps(1)), []);
         }
+    }
+
+    #[test]
+    fn a_move_of_the_source_alone_leaves_the_search_for_other_writers_where_it_was() {
+        let with_gaps = |era| {
+            let mut look = Look { may_have_served: false, ..look((0, 0), 0, era) };
+            look.map.gaps = vec![700..720, 100..120, 10..11];
+            look
+        };
+        let mut audit = PartitionAudit { writers_until: 11, ..PartitionAudit::new(&with_gaps(0)) };
+        audit.follow(&with_gaps(1));
+        assert_eq!(audit.unexplained(&with_gaps(1)), [100..120, 700..720]);
     }
 
     #[test]

@@ -11,13 +11,14 @@ use strait_replicator_flow::configuration::{Flow, Start};
 use strait_replicator_flow::status::PartitionStatus;
 use strait_wire::ids::Uuid;
 
+use super::rounds::Moves;
 use super::shared::place_of;
 
 /// A look at each partition for which both clusters answer.
 pub(super) async fn look<'a>(
     (source, target): &(Cluster, Cluster),
     (flow, partitions): (&Flow, &[&'a PartitionStatus]),
-    (era, moved_at_ms): (i64, i64),
+    &Moves { era, may_have_served, moved_at_ms, .. }: &Moves,
     gap_ends: Offsets,
 ) -> Result<Vec<(&'a PartitionStatus, Look)>, ClientError> {
     let remote_of = |one: &PartitionStatus| (one.remote_topic.clone(), one.partition);
@@ -37,6 +38,7 @@ pub(super) async fn look<'a>(
         let look = Look {
             remote_topic_id: short_id(at_target.topics.get(&one.remote_topic)?.id),
             era,
+            may_have_served,
             moved_at_ms,
             at_ms: unix_ms(),
             compaction: one.compacted.map(|(delete_retention_ms, began)| Compaction {

@@ -77,10 +77,12 @@ pub(super) struct Auditor {
 
 /// What moves have done to the clusters of a flow.
 #[derive(PartialEq)]
-struct Moves {
-    era: i64,
+pub(super) struct Moves {
+    pub(super) era: i64,
+    /// One of them has involved the target.
+    pub(super) may_have_served: bool,
     /// The last move between these two clusters.
-    moved_at_ms: i64,
+    pub(super) moved_at_ms: i64,
     /// The topics whose clients have left the target or have come to it. The audit of the side that clients have left and the next move account for their
     /// other writers.
     involved: TopicSet,
@@ -186,7 +188,7 @@ impl Auditor {
         let looks = bounds::look(
             &clusters,
             (&self.flow, &partitions),
-            (moves.era, moves.moved_at_ms),
+            &moves,
             shared.gap_ends(),
         )
         .await?;
@@ -268,7 +270,7 @@ impl Auditor {
 
     fn moves(&self) -> Moves {
         let (context, mut moves) =
-            (&self.shared.context, Moves { era: 0, moved_at_ms: 0, involved: TopicSet::NONE });
+            (&self.shared.context, Moves { era: 0, may_have_served: false, moved_at_ms: 0, involved: TopicSet::NONE });
         for other in &context.control.applied_flows().flows {
             let has = |alias: &String| [&other.source, &other.target].contains(&alias);
             if let Some(record) = context
@@ -279,6 +281,7 @@ impl Auditor {
                 .filter(|_| has(&self.flow.source) || has(&self.flow.target))
             {
                 moves.era = moves.era.max(record.copies_generation());
+                moves.may_have_served |= has(&self.flow.target) && record.copies_generation() != 0;
                 if has(&self.flow.source) && has(&self.flow.target) {
                     moves.moved_at_ms = record.since_ms();
                 }
