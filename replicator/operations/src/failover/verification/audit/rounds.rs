@@ -185,13 +185,7 @@ impl Auditor {
         if partitions.is_empty() {
             return self.place_groups(&clusters.1, &moves);
         }
-        let looks = bounds::look(
-            &clusters,
-            (&self.flow, &partitions),
-            &moves,
-            shared.gap_ends(),
-        )
-        .await?;
+        let looks = bounds::look(&clusters, (&self.flow, &partitions), &moves, shared.gap_ends()).await?;
         let has_new = looks.iter().any(|(one, _)| !shared.state().partitions.contains_key(&place_of(one)));
         let mut stored = if has_new { self.stored_progress() } else { BTreeMap::new() };
         let (with_findings, mut all, mut gaps) = (shared.losses.findings(&shared.id), Vec::new(), Vec::new());
@@ -269,8 +263,10 @@ impl Auditor {
     }
 
     fn moves(&self) -> Moves {
-        let (context, mut moves) =
-            (&self.shared.context, Moves { era: 0, may_have_served: false, moved_at_ms: 0, involved: TopicSet::NONE });
+        let (context, mut moves) = (
+            &self.shared.context,
+            Moves { era: 0, may_have_served: false, moved_at_ms: 0, involved: TopicSet::NONE },
+        );
         for other in &context.control.applied_flows().flows {
             let has = |alias: &String| [&other.source, &other.target].contains(&alias);
             if let Some(record) = context
