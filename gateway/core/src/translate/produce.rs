@@ -41,6 +41,8 @@ struct Found {
     withheld: Withheld,
     /// The error with which the gateway refuses the whole request.
     refusal: Option<ErrorCode>,
+    /// A batch of a transaction is forwarded. A broker checks the client's right to the request's transactional id only then.
+    has_transaction: bool,
 }
 
 pub(super) fn produce(incoming: &Incoming, session: &mut Session) -> Outcome {
@@ -48,7 +50,7 @@ pub(super) fn produce(incoming: &Incoming, session: &mut Session) -> Outcome {
     for topic in &mut request.topic_data {
         translate_topic(topic, request.transactional_id.as_deref(), session, &mut found)?;
     }
-    let Found { firsts, withheld, refusal } = found;
+    let Found { firsts, withheld, refusal, has_transaction } = found;
     if let Some(code) = refusal {
         let refused = incoming.body::<ProduceRequest>()?.refused(code);
         return Ok(Action::Refuse(if request.acks == 0 {
@@ -65,7 +67,7 @@ pub(super) fn produce(incoming: &Incoming, session: &mut Session) -> Outcome {
         request.topic_data.iter().for_each(|topic| session.note_topic_later(&topic.name, topic.topic_id));
         return Ok(Action::Forward(segments, None));
     }
-    let (call, transactional_id) = (Call::of(incoming), request.transactional_id);
+    let (call, transactional_id) = (Call::of(incoming), request.transactional_id.filter(|_| has_transaction));
     let is_awaited = !firsts.is_empty() || !withheld.is_empty();
     let expected = Expected::new(move |frame, session| {
         let mut response = call.read::<ProduceRequest>(frame)?;
@@ -240,6 +242,7 @@ fn translate_topic(
             );
             found.firsts.extend(Some(place).filter(|place| !session.is_proven(place)));
         }
+        found.has_transaction |= transactional_id.is_some();
         if real != (shown.0, shown.1, sequence) {
             partition.records = Some(batch.with_producer(real.0, real.1, real.2).into());
         }
