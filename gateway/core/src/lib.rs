@@ -56,6 +56,8 @@ pub use own_topics::OwnTopics;
 pub use proxy_protocol::ProxyHeader;
 pub use request::{Incoming, Violation};
 pub use route::Route;
-pub use session::{Action, EarlyBatch, Expected, Noted, Reply, Session, SessionSettings};
+pub use session::{
+    Action, EarlyBatch, Expected, FailedLogin, Noted, Observation, Reply, Session, SessionSettings, Token,
+};
 pub use tails::{Tail, TailRecords, Tails};
 pub use users::Users;

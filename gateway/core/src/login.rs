@@ -4,8 +4,6 @@ use strait_wire::api_key::ApiKey;
 
 /// The mechanisms that work through a proxy. Kerberos and the IAM of Amazon MSK are bound to the broker's host name.
 pub(crate) const MECHANISMS: [&str; 4] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
-/// A longer name is not reported.
-const LONGEST_USER: usize = 255;
 
 /// An exchange that has begun.
 #[derive(Debug)]
@@ -13,7 +11,6 @@ struct Exchange {
     mechanism: String,
     has_bare_tokens: bool,
     accepted_tokens: u8,
-    scram_user: Option<String>,
 }
 
 /// How far a client is with its login.
@@ -49,70 +46,52 @@ impl Login {
 
     /// The broker has accepted a SaslHandshake, for the first login or for a later one.
     pub(crate) fn on_handshake(&mut self, mechanism: String, version: i16) {
-        self.exchange =
-            Some(Exchange { mechanism, has_bare_tokens: version == 0, accepted_tokens: 0, scram_user: None });
+        self.exchange = Some(Exchange { mechanism, has_bare_tokens: version == 0, accepted_tokens: 0 });
     }
 
-    /// The broker has answered a token without an error. Returns the user if that ends a login with SCRAM.
-    pub(crate) fn on_accepted(&mut self, token: &[u8], challenge: &[u8]) -> Option<String> {
-        let exchange = self.exchange.as_mut()?;
+    /// The broker has answered a token without an error. Returns whether that ends the login.
+    pub(crate) fn on_accepted(&mut self, challenge: &[u8]) -> bool {
+        let Some(exchange) = self.exchange.as_mut() else { return false };
         exchange.accepted_tokens = exchange.accepted_tokens.saturating_add(1);
         let has_ended = match exchange.mechanism.as_str() {
             "PLAIN" => true,
             // The broker refuses a token with a challenge that has the error.
             "OAUTHBEARER" => challenge.is_empty(),
-            _ if exchange.accepted_tokens == 1 => {
-                exchange.scram_user = scram_user(token);
-                false
-            }
-            _ => true,
+            _ => exchange.accepted_tokens > 1,
         };
         self.is_accepted |= has_ended;
-        self.exchange.take_if(|_| has_ended)?.scram_user
+        self.exchange.take_if(|_| has_ended).is_some()
     }
-}
-
-/// The user in the client's first message (RFC 5802). A delegation token has its id there, and is no user.
-fn scram_user(token: &[u8]) -> Option<String> {
-    let mut parts = std::str::from_utf8(token).ok()?.split(',').skip(2);
-    let user = parts.next()?.strip_prefix("n=").filter(|user| user.len() <= LONGEST_USER)?;
-    parts.all(|part| part != "tokenauth=true").then(|| user.replace("=2C", ",").replace("=3D", "="))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Whether the login is accepted after each token, and the user that it reports.
-    fn follow(mechanism: &str, exchange: &[(&str, &str)]) -> (Vec<bool>, Option<String>) {
-        let (mut login, mut user) = (Login::new(true), None);
+    /// Whether the login is accepted after each of the broker's challenges.
+    fn follow(mechanism: &str, challenges: &[&str]) -> Vec<bool> {
+        let mut login = Login::new(true);
         login.on_handshake(mechanism.to_owned(), 1);
-        let accepted = exchange.iter().map(|(token, challenge)| {
-            user = login.on_accepted(token.as_bytes(), challenge.as_bytes());
-            login.allows(ApiKey::METADATA)
+        let accepted = challenges.iter().map(|challenge| {
+            let has_ended = login.on_accepted(challenge.as_bytes());
+            assert_eq!(login.allows(ApiKey::METADATA), has_ended);
+            has_ended
         });
-        (accepted.collect(), user)
+        accepted.collect()
     }
 
     #[test]
     fn a_login_counts_only_after_its_last_token() {
-        assert_eq!(follow("PLAIN", &[("\0a\0b", "")]), (vec![true], None));
-        assert_eq!(
-            follow("SCRAM-SHA-512", &[("n,,n=a=2Cb,r=1", "r=12"), ("c=biws", "v=1")]),
-            (vec![false, true], Some("a,b".to_owned()))
-        );
-        assert_eq!(
-            follow("SCRAM-SHA-256", &[("n,,n=id,r=1,tokenauth=true", "r=12"), ("c=biws", "v=1")]),
-            (vec![false, true], None)
-        );
-        assert_eq!(follow("OAUTHBEARER", &[("n,,", r#"{"status":"invalid_token"}"#)]), (vec![false], None));
-        assert_eq!(follow("OAUTHBEARER", &[("n,,", "")]), (vec![true], None));
+        assert_eq!(follow("PLAIN", &[""]), [true]);
+        assert_eq!(follow("SCRAM-SHA-512", &["r=12", "v=1"]), [false, true]);
+        assert_eq!(follow("OAUTHBEARER", &[r#"{"status":"invalid_token"}"#]), [false]);
+        assert_eq!(follow("OAUTHBEARER", &[""]), [true]);
     }
 
     #[test]
     fn a_token_without_a_handshake_is_no_login() {
         let mut login = Login::new(true);
-        login.on_accepted(b"", b"");
+        login.on_accepted(b"");
         assert!(!login.is_accepted());
     }
 }

@@ -1,11 +1,14 @@
 //! One client's connection to one broker: what becomes of each request, and of its response.
 
+// The client's library and login.
+mod observer;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strait_failover::gateways::{Offer, SEQUENCES_MS, StaticMember, Used};
+use strait_failover::gateways::{self, Offer, Risk, SEQUENCES_MS, StaticMember, Used};
 use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
 
@@ -20,6 +23,8 @@ use crate::route::Route;
 use crate::tails::Tail;
 use crate::users::Users;
 use crate::{held_change, refusal, translate};
+use observer::Observer;
+pub use observer::{FailedLogin, Observation, Token};
 
 /// A connection remembers this many first batches, and this many bytes of names. Beyond that it forgets them, and does some work again.
 const MOST_PROVEN: usize = 5_000;
@@ -50,6 +55,7 @@ pub enum Noted {
     /// A topic that the request named only by its id at the cluster.
     TopicId(Uuid),
     Leader(StaticMember),
+    Client(Observation),
 }
 
 /// What becomes of a request.
@@ -116,6 +122,7 @@ pub struct Session {
     noted: BTreeSet<Noted>,
     noted_bytes: usize,
     news: Vec<Noted>,
+    observer: Observer,
     /// The topics of Produce requests with `acks=0` that the broker may yet refuse, and when the last of them was added.
     unanswered: (BTreeSet<Noted>, i64),
     pub(crate) now_ms: i64,
@@ -128,9 +135,7 @@ impl Noted {
 
     fn name_bytes(&self) -> usize {
         match self {
-            Self::Name(Used::Topic(name) | Used::Group(name, _) | Used::TransactionalId(name, _)) => {
-                name.len()
-            }
+            Self::Name(used) => used.name().len(),
             _ => 0,
         }
     }
@@ -178,6 +183,7 @@ impl Session {
             noted: BTreeSet::new(),
             noted_bytes: 0,
             news: Vec::new(),
+            observer: Observer::default(),
             unanswered: Default::default(),
             overtaking: None,
             unread_tails: Vec::new(),
@@ -206,6 +212,7 @@ impl Session {
         verified: Verified,
         lifetime: Duration,
     ) -> Result<Vec<Bytes>, Violation> {
+        self.note_login(gateways::Login::mapped(verified.user()), None);
         let answer = self.mapped_login.as_mut().ok_or(Violation::NeedlessLogin)?.end(
             verified,
             lifetime,
@@ -235,6 +242,7 @@ impl Session {
         self.has_added_offsets &= ![ApiKey::END_TXN, ApiKey::INIT_PRODUCER_ID].contains(&incoming.key());
         if !self.unanswered.0.is_empty() && now_ms.saturating_sub(self.unanswered.1) >= UNANSWERED_MS {
             std::mem::take(&mut self.unanswered.0).into_iter().for_each(|noted| self.note(noted));
+            self.note_risk(Risk::NoAcks);
         }
         let is_recent = incoming.key() == ApiKey::PRODUCE
             && now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS;
@@ -252,6 +260,7 @@ impl Session {
     }
 
     pub fn on_request(&mut self, incoming: &Incoming) -> Result<Action, Violation> {
+        self.note_client_id(incoming);
         translate::request(incoming, self)
     }
 
@@ -298,7 +307,9 @@ impl Session {
         }
         self.noted_bytes += NOTE_BYTES + noted.name_bytes();
         self.noted.insert(noted.clone());
+        let risk = self.risk_with(&noted);
         self.news.push(noted);
+        risk.into_iter().for_each(|risk| self.note_risk(risk));
     }
 
     /// The later response counts, so this is never repeated.

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use strait_client::{ClientConfig, ClientError, Cluster};
-use strait_failover::gateways::{Order, Records, is_owner, owner_of};
+use strait_failover::gateways::{Board, Order, Records, Term, is_owner, owner_of};
 use strait_failover::placement::Placement;
 use strait_failover::placement::earlier::Stored;
-use strait_gateway_core::{Numbering, Renewal};
+use strait_gateway_core::{Agreement, Numbering, Renewal};
 use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::clock::unix_ms;
@@ -53,6 +53,8 @@ pub(crate) struct Follower<'a> {
     /// The broker ids that the state topic has for this instance's ports.
     stored_numbering: Option<Numbering>,
     has_taken_over_usage: bool,
+    /// The term at the last read.
+    term: Option<Term>,
 }
 
 impl<'a> Follower<'a> {
@@ -70,6 +72,7 @@ impl<'a> Follower<'a> {
             listed: Vec::new(),
             stored_numbering: None,
             has_taken_over_usage: false,
+            term: None,
         }
     }
 
@@ -184,12 +187,22 @@ impl<'a> Follower<'a> {
         if !std::mem::replace(&mut self.has_taken_over_usage, true) {
             self.take_over_usage();
         }
+        // A client that reconnects after a switch may be refused at an instance that has never seen it log in.
+        let term = traffic.current_route().map(|(route, _)| route.term());
+        if std::mem::replace(&mut self.term, term) != term {
+            lock(&self.instance.clients).merge(self.board().clients(unix_ms()));
+        }
         Ok(())
     }
 
+    fn board(&self) -> Board {
+        self.instance.traffic.look(|agreement, _| agreement.board().clone())
+    }
+
     fn take_over_usage(&self) {
-        let board = self.instance.traffic.look(|agreement, _| agreement.board().clone());
-        let mut others = board.usage(unix_ms());
+        let board = self.board();
+        let (mut others, clients) = (board.usage(unix_ms()), board.clients(unix_ms()));
+        lock(&self.instance.clients).merge(clients);
         // An earlier standby must not limit what clients are offered.
         others.offers.retain(|alias, _| self.instance.clusters.iter().any(|one| one.alias == *alias));
         lock(&self.instance.usage).merge(others, unix_ms());
@@ -243,10 +256,15 @@ impl<'a> Follower<'a> {
         if !gone.is_empty() {
             self.take_over_usage();
         }
-        let usage = lock(&instance.usage).record(&instance.name, unix_ms());
-        if !instance.traffic.look(|agreement, _| agreement.board().0[side].has(&usage)) {
-            written.push((*usage).clone());
-        }
+        let (board, mut own) = (self.board(), lock(&instance.usage).records(&instance.name, unix_ms()));
+        own.extend(lock(&instance.clients).records(&instance.name, unix_ms()));
+        written
+            .extend(own.iter().filter(|record| !board.0[side].has(record)).map(|record| (**record).clone()));
+        lock(&instance.clients).describe(&mut presence);
+        presence.has_served =
+            !lock(&instance.usage).is_unused() || board.presences().values().any(|one| one.has_served);
+        presence.held_ms = i64::try_from(instance.traffic.held_for().as_millis()).unwrap_or(i64::MAX);
+        presence.doubt = instance.traffic.look(Agreement::doubt);
         (presence.renewal, presence.confirmed, presence.is_stopped) =
             (RENEWALS.fetch_add(1, Ordering::Relaxed), confirmed, is_stopped);
         (presence.address, presence.connections, presence.clients) =
@@ -260,7 +278,8 @@ impl<'a> Follower<'a> {
         let record = |key: Key, value: String| {
             (key, Value::Setting(Setting { value, at_ms: presence.at_ms, ..Setting::default() }))
         };
-        let removed = Vec::from_iter(gone.iter().flat_map(|instance| Records::names_of(instance)).map(key));
+        let removed =
+            Vec::from_iter(gone.iter().flat_map(|instance| board.0[side].names_of(instance)).map(key));
         let numbering = Some(instance.clusters[side].shown.numbering())
             .filter(|now| !now.is_empty() && self.stored_numbering.as_ref() != Some(now))
             .and_then(|now| serde_json::to_string(&now).ok())

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use crate::brokers::Brokers;
+use crate::clients::ClientLog;
 use crate::logins::Logins;
 use crate::metrics::Counters;
 use crate::usage::UsageLog;
@@ -57,6 +58,7 @@ pub(crate) struct Instance {
     pub(crate) load_balancers: Vec<IpNet>,
     pub(crate) memory: Memory,
     pub(crate) usage: Mutex<UsageLog>,
+    pub(crate) clients: Mutex<ClientLog>,
     pub(crate) counters: Counters,
     pub(crate) traffic: Traffic,
 }

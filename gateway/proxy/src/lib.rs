@@ -4,6 +4,8 @@
 
 // The brokers of both clusters.
 mod brokers;
+// The logins, risks and refusals of this instance's clients.
+mod clients;
 // One client.
 mod connection;
 // Reads and writes the state topic of one cluster.
@@ -24,6 +26,8 @@ mod process;
 mod tails;
 // TLS towards clients.
 mod tls;
+// Tries the logins of clients at the standby.
+mod trials;
 // What this instance's clients have used.
 mod usage;
 

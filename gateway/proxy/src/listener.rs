@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::error;
 
-use crate::connection::Accepted;
+use crate::connection::{Accepted, Closed};
 use crate::instance::Instance;
 use crate::metrics::Reason;
 use crate::tls::Tls;
@@ -56,7 +56,8 @@ impl Listeners {
             let (stream, peer) = accept(socket, "gateway").await;
             while connections.try_join_next().is_some() {}
             let Ok(permit) = Arc::clone(&self.room).try_acquire_owned() else {
-                self.instance.counters.on_closed(Reason::Limit);
+                let closed = Closed::new(Reason::Limit, "the instance has reached gateway.max_connections");
+                Accepted { instance: &self.instance, peer, broker, turn }.report(closed, "");
                 continue;
             };
             let Self { instance, tls, mut stopping, .. } = self.clone();

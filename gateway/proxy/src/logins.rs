@@ -1,6 +1,6 @@
 //! The logins file, as it is now. It is read again when it changes, and a file that can't be used leaves the last good one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -78,6 +78,13 @@ impl LoginTable {
             now.entry.password == user.entry.password
                 && now.entry.clusters.get(cluster) == user.entry.clusters.get(cluster)
         })
+    }
+
+    /// The names of all users, at the gateway and at either cluster.
+    pub(crate) fn names(&self) -> BTreeSet<String> {
+        let clusters = self.users.values().flat_map(|user| user.entry.clusters.values());
+        let mapped = clusters.filter_map(|cluster| Some(cluster.sasl.as_ref()?.user()?.to_owned()));
+        self.users.keys().cloned().chain(mapped).collect()
     }
 
     fn replaced_by(&self, entries: BTreeMap<String, MappedUser>) -> Self {

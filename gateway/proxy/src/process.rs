@@ -25,8 +25,8 @@ use crate::follower::Follower;
 use crate::instance::{Instance, Memory, Traffic};
 use crate::listener::Listeners;
 use crate::logins::Logins;
-use crate::metrics;
 use crate::tls::Tls;
+use crate::{metrics, trials};
 
 /// After a switch, all clients reconnect at once.
 const BACKLOG: u32 = 4_096;
@@ -122,6 +122,7 @@ async fn until_stopped(
     tokio::select! {
         _ = async { tokio::join!(serving, stop) } => {}
         _ = async { tokio::join!(source.run(), target.run(), http, count_switches(&instance), log_doubts(&instance)) } => {}
+        () = Box::pin(trials::run(&instance, listeners.tls.as_deref())) => {}
         Some(()) = OptionFuture::from(instance.logins.as_ref().map(Logins::follow_file)) => {}
     }
     tokio::join!(source.sign_off(), target.sign_off());
@@ -180,6 +181,7 @@ fn instance_of(
             settings.memory_bytes,
         ),
         usage: Default::default(),
+        clients: Default::default(),
         counters: Default::default(),
         traffic: Traffic::new(Agreement::new(name.clone(), aliases, options.assume, may_read)),
         name,

@@ -1,11 +1,14 @@
 //! TLS towards clients: the name that a client asks for, and the identity in its certificate.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use fancy_regex::Regex;
-use rustls::pki_types::CertificateDer;
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
 use rustls::{RootCertStore, ServerConfig};
 use strait_client::Identity;
+use strait_failover::gateways::Certificate;
 use strait_http::{Reloaded, Source};
 use strait_replicator_core::selection::full_match;
 use strait_replicator_flow::configuration::GatewayTls;
@@ -13,26 +16,33 @@ use strait_server::{ClientCertificates, TlsSettings};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use x509_cert::der::Decode;
 
 use crate::connection::Closed;
+use crate::instance::lock;
 use crate::issuer::{Issuer, Subject};
 use crate::metrics::Reason;
+
+const OWN_KEY: &str = "certificate_file";
 
 /// What the files of `[gateway.tls]` have.
 struct Loaded {
     config: Arc<ServerConfig>,
     issuer: Option<Arc<Issuer>>,
+    /// The certificates in each file, by the key that names it.
+    chains: Vec<(&'static str, Vec<CertificateDer<'static>>)>,
 }
 
 /// TLS at all ports of the gateway. Its files are read again when they change.
 pub(crate) struct Tls {
     loaded: Arc<Reloaded<Loaded>>,
     subjects: Vec<Regex>,
+    last_subject: Mutex<Option<Arc<Subject>>>,
 }
 
 /// A client whose certificate the gateway has verified.
 pub(crate) struct CertifiedClient {
-    subject: Subject,
+    subject: Arc<Subject>,
     issuer: Arc<Issuer>,
 }
 
@@ -55,7 +65,11 @@ impl Tls {
             .collect::<Result<_, _>>()?;
         let (files, settings) = (settings.files(), settings.clone());
         let source = Source::new(files, move || load(&settings).map_err(|error| error.to_string()));
-        Ok(Self { loaded: Arc::new(Reloaded::new("the gateway's certificates", source)?), subjects })
+        Ok(Self {
+            loaded: Arc::new(Reloaded::new("the gateway's certificates", source)?),
+            subjects,
+            last_subject: Mutex::default(),
+        })
     }
 
     pub(crate) async fn accept(
@@ -69,7 +83,28 @@ impl Tls {
             .map_err(|error| Closed::of_client(&error, Reason::Tls))?;
         let Some(issuer) = loaded.issuer.clone() else { return Ok((stream, None)) };
         let subject = self.allowed_subject(stream.get_ref().1.peer_certificates().and_then(<[_]>::first))?;
+        let subject = Arc::clone(lock(&self.last_subject).insert(Arc::new(subject)));
         Ok((stream, Some(CertifiedClient { subject, issuer })))
+    }
+
+    /// The last client that has presented a certificate, with the issuer of the present files.
+    pub(crate) async fn last_client(&self) -> Option<CertifiedClient> {
+        let issuer = self.loaded.current().await.issuer.clone()?;
+        Some(CertifiedClient { subject: lock(&self.last_subject).clone()?, issuer })
+    }
+
+    /// The certificates that the gateway presents to its clients and to the brokers. `host` is the one that it advertises.
+    pub(crate) async fn certificates(&self, host: &str) -> Vec<Certificate> {
+        let (loaded, host) = (self.loaded.current().await, host.replace("{id}", "1"));
+        let described = loaded.chains.iter().filter_map(|(key, chain)| {
+            let lacks_name = *key == OWN_KEY && !chain.first().is_some_and(|own| is_valid_for(own, &host));
+            Some(Certificate {
+                key: (*key).to_owned(),
+                ends_at_ms: chain.iter().filter_map(end_of).min()?,
+                lacks_name: lacks_name.then(|| host.clone()),
+            })
+        });
+        described.collect()
     }
 
     /// The issuer could vouch for any subject, including that of a super user. So only the configured ones pass.
@@ -89,8 +124,20 @@ impl Tls {
     }
 }
 
+fn end_of(certificate: &CertificateDer<'_>) -> Option<i64> {
+    let end = x509_cert::Certificate::from_der(certificate).ok()?.tbs_certificate().validity().not_after;
+    end.to_unix_duration().as_millis().try_into().ok()
+}
+
+fn is_valid_for(certificate: &CertificateDer<'_>, host: &str) -> bool {
+    let parsed = ParsedCertificate::try_from(certificate).ok().zip(ServerName::try_from(host).ok());
+    parsed.is_some_and(|(certificate, name)| verify_server_name(&certificate, &name).is_ok())
+}
+
 fn load(settings: &GatewayTls) -> Result<Loaded, Box<dyn std::error::Error>> {
     let Identity { chain, key } = settings.identity()?;
+    let (issuer, mut chains) = (settings.issuer()?, vec![(OWN_KEY, chain.clone())]);
+    chains.extend(issuer.as_ref().map(|issuer| ("issuer_certificate_file", issuer.chain.clone())));
     let mut tls = TlsSettings::new(chain, key);
     if let Some(authorities) = settings.client_authorities() {
         let mut roots = RootCertStore::empty();
@@ -99,6 +146,7 @@ fn load(settings: &GatewayTls) -> Result<Loaded, Box<dyn std::error::Error>> {
     }
     Ok(Loaded {
         config: tls.server_config()?,
-        issuer: settings.issuer()?.map(Issuer::new).transpose()?.map(Arc::new),
+        issuer: issuer.map(Issuer::new).transpose()?.map(Arc::new),
+        chains,
     })
 }

@@ -1,24 +1,22 @@
-//! What this instance's clients have used, and the record in which it tells the daemons.
+//! What this instance's clients have used, and the records in which it tells the daemons.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Metadata;
-use strait_failover::gateways::{Offer, StaticMember, Usage, Used};
-use strait_gateway_core::Noted;
+use strait_failover::gateways::{Offer, StaticMember, Usage, Used, UsedNames};
 use strait_wire::ids::Uuid;
 
-/// How often the record is rebuilt although nothing new was used, so that old names leave it.
-const EXPIRY_INTERVAL_MS: i64 = 600_000;
 /// A client can name any id in a Produce with `acks=0`.
 const MOST_UNNAMED: usize = 100_000;
 
 #[derive(Default)]
 pub(crate) struct UsageLog {
+    used: UsedNames,
+    /// It has only what is no name.
     usage: Usage,
-    /// The record with its name, until the usage changes.
+    /// Its record with its name, until it changes.
     record: Option<Arc<(String, String)>>,
-    expired_at_ms: i64,
     /// The topics of the active cluster, as of the last listing.
     names: BTreeMap<Uuid, String>,
     /// Topics that clients have used, and that the last listing did not have.
@@ -28,18 +26,19 @@ pub(crate) struct UsageLog {
 }
 
 impl UsageLog {
-    pub(crate) fn note(&mut self, noted: Noted, now_ms: i64) {
-        let used = match noted {
-            Noted::Name(used) => used,
-            Noted::Leader(member) => return self.note_leader(member, now_ms),
-            Noted::TopicId(id) => match self.names.get(&id) {
-                Some(name) => Used::Topic(name.clone()),
-                None => return self.unnamed.extend((self.unnamed.len() < MOST_UNNAMED).then_some(id)),
-            },
-        };
-        if self.usage.note(used, now_ms) {
-            self.record = None;
+    pub(crate) fn note(&mut self, used: Used, now_ms: i64) {
+        self.used.note(used, now_ms);
+    }
+
+    pub(crate) fn note_topic(&mut self, id: Uuid, now_ms: i64) {
+        match self.names.get(&id) {
+            Some(name) => self.used.note(Used::Topic(name.clone()), now_ms),
+            None => self.unnamed.extend((self.unnamed.len() < MOST_UNNAMED).then_some(id)),
         }
+    }
+
+    pub(crate) fn is_unused(&self) -> bool {
+        self.used.is_unused()
     }
 
     pub(crate) fn note_leader(&mut self, member: StaticMember, now_ms: i64) {
@@ -58,13 +57,14 @@ impl UsageLog {
         for id in asked {
             self.unnamed.remove(id);
             if self.names.contains_key(id) {
-                self.note(Noted::TopicId(*id), now_ms);
+                self.note_topic(*id, now_ms);
             }
         }
     }
 
     /// Takes over what other instances have noted.
-    pub(crate) fn merge(&mut self, others: Usage, now_ms: i64) {
+    pub(crate) fn merge(&mut self, mut others: Usage, now_ms: i64) {
+        self.used.take_over(&mut others, now_ms);
         self.usage.merge(others, now_ms);
         self.on_offers_changed();
     }
@@ -85,11 +85,9 @@ impl UsageLog {
         self.offer.clone()
     }
 
-    pub(crate) fn record(&mut self, instance: &str, now_ms: i64) -> Arc<(String, String)> {
-        if now_ms.abs_diff(self.expired_at_ms) >= EXPIRY_INTERVAL_MS.unsigned_abs() {
-            self.usage.expire(now_ms);
-            (self.record, self.expired_at_ms) = (None, now_ms);
-        }
-        Arc::clone(self.record.get_or_insert_with(|| Arc::new(self.usage.record(instance))))
+    pub(crate) fn records(&mut self, instance: &str, now_ms: i64) -> Vec<Arc<(String, String)>> {
+        let mut records = self.used.records(instance, now_ms);
+        records.push(Arc::clone(self.record.get_or_insert_with(|| Arc::new(self.usage.record(instance)))));
+        records
     }
 }

@@ -183,9 +183,7 @@ impl HealthSource {
         facts.audit = audits.backlog(flow, &status.partitions);
         facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;
-        let instances =
-            operations.gateway(&status.id).into_iter().flatten().flat_map(|gateway| gateway.instances);
-        facts.gateway_seen_at_ms = instances.map(|instance| instance.seen_at_ms).max();
+        facts.gateway = operations.gateway_health(flow);
         facts.operation =
             operations.current(&status.id).filter(|one| !one.state.has_ended()).map(|one| running(flow, one));
         let moves = [flow.id(), flow.reversed().id()].map(|id| operations.latest(&id));

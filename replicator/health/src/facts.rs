@@ -70,10 +70,29 @@ pub struct FlowFacts {
     pub recopyable_topics: Vec<String>,
     pub audit: AuditBacklog,
     pub clients: Clients,
-    /// When an instance of the pair's gateway last reported. `None` if the pair has no gateway, or if it was stopped in good order.
-    pub gateway_seen_at_ms: Option<i64>,
+    /// `None` if the pair has no gateway.
+    pub gateway: Option<GatewayFacts>,
     /// The unfinished operation of either flow of its pair.
     pub operation: Option<RunningOperation>,
+}
+
+/// What the instances of a pair's gateway have said.
+#[derive(Clone, Debug, Default)]
+pub struct GatewayFacts {
+    /// The cluster to which they are told to forward.
+    pub cluster: String,
+    /// The flow from that cluster to the other one.
+    pub outgoing_flow: String,
+    /// When any of them last forwarded writes.
+    pub served_at_ms: i64,
+    /// Why one that is still reporting forwards none.
+    pub holds_because: Option<String>,
+    /// The logins that have been refused ever since the last switch, each with the reason.
+    pub lockouts: Vec<String>,
+    /// The clients that the instances keep turning away, each with the reason.
+    pub lasting_refusals: Vec<String>,
+    /// The other clients that they have turned away lately.
+    pub past_refusals: Vec<String>,
 }
 
 /// The partitions of which the audit cannot say yet whether their copies are whole.

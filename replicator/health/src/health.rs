@@ -13,7 +13,7 @@ use crate::placement::Placement;
 use crate::problem::Problem;
 use crate::step::NextStep;
 use crate::text::{counted, time};
-use crate::{flow_problems, moves};
+use crate::{flow_problems, gateway, moves};
 
 /// Whether the topics of a daemon's flows are protected.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -97,6 +97,7 @@ impl Protection {
     fn of(facts: &Facts, placement: &Placement<'_>) -> Self {
         let flow = placement.flow;
         let mut problems = moves::problems(facts, placement);
+        problems.extend(gateway::problems(facts, flow));
         problems.extend(placement.path().flat_map(|hop| flow_problems::of(facts, hop)));
         problems.sort_by_key(|problem| problem.code);
 
@@ -182,7 +183,7 @@ fn verdict(
 }
 
 fn notes(facts: &Facts, placement: &Placement<'_>) -> Vec<String> {
-    let (hop, mut notes) = (&placement.own, Vec::new());
+    let (hop, mut notes) = (&placement.own, Vec::from_iter(gateway::note(placement.flow)));
     if let Some(records @ 1..) = hop.opposite.and_then(|left| left.clients.unsent_records) {
         notes.push(format!(
             "A failover has left {} at {} that {} lacks. To produce them again when clients return, add `--unsent replay` to that move.", counted(records, "record"), hop.to, hop.from

@@ -7,6 +7,8 @@ pub mod facts;
 mod copy;
 // The problems of one flow.
 mod flow_problems;
+// The problems of a gateway's clients.
+mod gateway;
 // The answer.
 mod health;
 // Why a copy is further behind than its target allows.

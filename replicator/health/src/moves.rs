@@ -4,12 +4,10 @@ use crate::facts::{Facts, FlowFacts};
 use crate::placement::{Hop, Placement};
 use crate::problem::{Code, Problem};
 use crate::step::{NextStep, Section};
-use crate::text::{duration, sentence};
+use crate::text::sentence;
 
 /// A split brain is a problem for this long after the last stray write.
 pub const SPLIT_BRAIN_MS: i64 = 5 * 60 * 1_000;
-/// Twice the time for which an instance of the gateway may serve without a report.
-const GATEWAY_SILENCE_MS: i64 = 16_000;
 
 pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem> {
     let (flow, mut problems) = (placement.flow, Vec::from_iter(lost_active_cluster(facts, placement)));
@@ -21,7 +19,6 @@ pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem>
                 .chain([hop.flow, hop.opposite].into_iter().filter_map(|left| split_brain(facts, left?))),
         );
     }
-    problems.extend(silent_gateway(facts, flow));
     if let Some(operation) = flow.operation.as_ref().filter(|operation| operation.awaits_approval()) {
         let message = format!("A {} of {} waits for an approval.", operation.kind, operation.flow);
         problems.push(Problem::new(
@@ -41,21 +38,6 @@ pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem>
         problems.push(Problem::new(Code::ActiveSideUnknown, &flow.id, "", sentence(reason), step));
     }
     problems
-}
-
-/// Instances report through the clusters, so an outage may be all that silences them.
-fn silent_gateway(facts: &Facts, flow: &FlowFacts) -> Option<Problem> {
-    let silent_ms = facts.now_ms.saturating_sub(flow.gateway_seen_at_ms?);
-    if silent_ms <= GATEWAY_SILENCE_MS || facts.is_down(&flow.source) || facts.is_down(&flow.target) {
-        return None;
-    }
-    let message = format!(
-        "No instance of the gateway has reported for {}, so its clients probably cannot reach Kafka.",
-        duration(silent_ms as f64 / 1_000.0)
-    );
-    let step =
-        NextStep::show("Start `strait gateway`. If it is running, read its log.", &flow.id, Section::Summary);
-    Some(Problem::new(Code::GatewayDown, &flow.id, "", message, step))
 }
 
 fn outage(facts: &Facts, hop: &Hop<'_>, cluster: &str, step: NextStep) -> Option<Problem> {

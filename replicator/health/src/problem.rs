@@ -20,6 +20,7 @@ pub enum Code {
     /// The subject is the cluster.
     ClusterDown,
     GatewayDown,
+    ClientsLockedOut,
     /// The subject is the active cluster.
     NoCopy,
     ActiveSideUnknown,
@@ -35,6 +36,7 @@ pub enum Code {
     /// The subject is the reason in the ledger.
     RecordsLost,
     OffsetsShifted,
+    ClientsRefused,
     /// The subject is the kind of difference that the audit has found.
     CopyDiffers,
     /// The subject is the pattern.
@@ -76,12 +78,14 @@ impl Code {
             Self::SplitBrain
             | Self::ClusterDown
             | Self::GatewayDown
+            | Self::ClientsLockedOut
             | Self::NoCopy
             | Self::PartitionStopped
             | Self::RpoBreached
             | Self::RecordsLost
             | Self::OffsetsShifted => Severity::Critical,
             Self::AwaitingApproval
+            | Self::ClientsRefused
             | Self::ActiveSideUnknown
             | Self::FlowPaused
             | Self::FlowFenced

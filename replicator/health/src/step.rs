@@ -59,6 +59,7 @@ pub enum Section {
     Readiness,
     Differences,
     Operation,
+    Gateway,
 }
 
 impl NextStep {

@@ -1,6 +1,6 @@
 //! Each test changes the facts of a healthy pair, and expects the whole answer.
 
-use super::facts::{Clients, Facts, Finding, FlowFacts, TopicFacts};
+use super::facts::{Clients, Facts, Finding, FlowFacts, GatewayFacts, TopicFacts};
 use super::*;
 
 type Change = fn(&mut Facts);
@@ -73,8 +73,13 @@ fn drill(facts: &mut Facts) {
     facts.flows[0].drill_until_ms = Some(720_000);
 }
 
+fn gateway(facts: &mut Facts) -> &mut GatewayFacts {
+    let serving = GatewayFacts { cluster: "east".into(), served_at_ms: 595_000, ..GatewayFacts::default() };
+    facts.flows[0].gateway.get_or_insert(serving)
+}
+
 fn silence_gateway(facts: &mut Facts) {
-    facts.flows[0].gateway_seen_at_ms = Some(530_000);
+    gateway(facts).served_at_ms = 530_000;
 }
 
 fn lose_records(facts: &mut Facts) {
@@ -231,7 +236,25 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             &[FlowPaused],
             "strait flow resume east--west",
         ),
-        (&[|facts| facts.flows[0].gateway_seen_at_ms = Some(595_000)], Protected, &[], ""),
+        (&[|facts| gateway(facts).past_refusals.push("a scanner".into())], Protected, &[], ""),
+        (
+            &[|facts| gateway(facts).lasting_refusals.push("shop".into())],
+            AtRisk,
+            &[ClientsRefused],
+            "strait status east--west gateway",
+        ),
+        (
+            &[|facts| gateway(facts).lockouts.push("shop".into())],
+            AtRisk,
+            &[ClientsLockedOut],
+            "strait status east--west gateway",
+        ),
+        (
+            &[silence_gateway, |facts| gateway(facts).holds_because = Some("it is in doubt".into())],
+            AtRisk,
+            &[GatewayDown],
+            "strait status east--west gateway",
+        ),
         (&[silence_gateway], AtRisk, &[GatewayDown], "strait status east--west summary"),
         (
             &[silence_gateway, lose_east],

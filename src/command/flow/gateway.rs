@@ -1,6 +1,7 @@
 //! `strait status gateway`: the instances of a pair's gateway, and their clients.
 
 use serde_json::{Value, json};
+use strait_failover::readiness::counted;
 
 use crate::command::daemon::DaemonArguments;
 use crate::command::daemon::answers::failover::{Gateway, GatewayInstance};
@@ -18,9 +19,16 @@ pub(super) fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Resu
     if output.is_whole() {
         return print_answer(output, &answer);
     }
-    let Gateway { cluster, phase, instances } = parse(&answer)?;
+    let Gateway { cluster, phase, instances, refusals, lockouts } = parse(&answer)?;
     print(output, &COLUMNS, instances.iter().map(|instance| row(output, instance)).collect())?;
     output::tell(&format!("The gateway's active cluster is {cluster}, and its phase is {phase}."));
+    for login in lockouts {
+        output::tell(&format!("Since the last switch, {cluster} refuses {login}."));
+    }
+    for refusal in refusals {
+        let attempts = counted(usize::try_from(refusal.count).unwrap_or(usize::MAX), "attempt");
+        output::tell(&format!("Turned away ({}, {attempts}): {refusal}", refusal.reason));
+    }
     Ok(())
 }
 

@@ -35,7 +35,7 @@ impl Clusters {
             let presence = Presence::record(&instance.presence(now), &instance.instance);
             self.records[side].extend(written.into_iter().chain([presence]));
             gone.iter()
-                .flat_map(|name| Records::names_of(name))
+                .flat_map(|name| instance.board.0[side].names_of(name))
                 .for_each(|name| drop(self.records[side].remove(&name)));
             instance.on_read(
                 side,

@@ -72,9 +72,12 @@ fn show(response: &mut FetchResponse, session: &mut Session) {
         if topic.partitions.iter().any(|partition| partition.error_code == 0) {
             session.note_topic(&topic.topic, topic.topic_id);
         }
-        let route = &session.route;
         let exists = topic.partitions.iter().any(|one| one.error_code != ErrorCode::UNKNOWN_TOPIC_ID.0);
-        let withheld = exists.then(|| route.read_error(&topic.topic, topic.topic_id)).flatten();
+        let withheld = exists.then(|| session.route.read_error(&topic.topic, topic.topic_id)).flatten();
+        if withheld == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+            session.note_withheld();
+        }
+        let route = &session.route;
         route.show_topic_id(&mut topic.topic_id);
         for partition in &mut topic.partitions {
             show_error(session, &mut partition.error_code);

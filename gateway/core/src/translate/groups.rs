@@ -22,6 +22,13 @@ pub(super) fn note_group(session: &mut Session, error_code: i16, id: String, tim
     }
 }
 
+/// A member that a coordinator lists and that no instance has noted connects directly to the brokers.
+fn note_member(session: &mut Session, error_code: i16, id: String) {
+    if error_code == 0 {
+        session.note(Noted::Name(Used::Member(id)));
+    }
+}
+
 /// A member that was not carried across has to rejoin. It does so after UNKNOWN_MEMBER_ID, but gives up if its group is not found.
 pub(super) fn show_member_error(session: &Session, is_member: bool, error_code: &mut i16) {
     if is_member && session.route.term != Term::FIRST && *error_code == ErrorCode::GROUP_ID_NOT_FOUND.0 {
@@ -44,6 +51,7 @@ pub(super) fn join_group(incoming: &Incoming, session: &mut Session) -> Outcome 
         {
             session.note_leader(member);
         }
+        note_member(session, response.error_code, response.member_id.clone());
         note_group(session, response.error_code, id, Some(timeouts))
     })
 }
@@ -61,8 +69,11 @@ pub(super) fn sync_group(incoming: &Incoming, session: &mut Session) -> Outcome 
 pub(super) fn heartbeat(incoming: &Incoming, session: &mut Session) -> Outcome {
     let mut request: HeartbeatRequest = incoming.body()?;
     session.route.seat(&request.group_id, &mut request.member_id, &mut request.generation_id);
-    let id = request.group_id.clone();
-    forward(incoming, &request, move |response, session| note_group(session, response.error_code, id, None))
+    let (id, member) = (request.group_id.clone(), request.member_id.clone());
+    forward(incoming, &request, move |response, session| {
+        note_member(session, response.error_code, member);
+        note_group(session, response.error_code, id, None)
+    })
 }
 
 pub(super) fn leave_group(incoming: &Incoming, session: &mut Session) -> Outcome {
@@ -125,7 +136,9 @@ pub(super) fn consumer_group_heartbeat(incoming: &Incoming, session: &mut Sessio
         .flatten()
         .for_each(|topic| session.route.real_topic_id(&mut topic.topic_id));
     let (id, is_member) = (request.group_id.clone(), request.member_epoch > 0);
+    let member = request.member_id.clone();
     forward(incoming, &request, move |response, session| {
+        note_member(session, response.error_code, response.member_id.clone().unwrap_or(member));
         note_group(session, response.error_code, id, None);
         show_member_error(session, is_member, &mut response.error_code);
         if let Some(assignment) = &mut response.assignment {

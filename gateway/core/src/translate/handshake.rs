@@ -1,6 +1,5 @@
 //! ApiVersions and SASL.
 
-use strait_failover::gateways::Used;
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::Message;
 use strait_wire::error_code::ErrorCode;
@@ -13,7 +12,7 @@ use crate::apis::restrict;
 use crate::library::Library;
 use crate::login::MECHANISMS;
 use crate::request::{Incoming, framed};
-use crate::session::{Action, Expected, Noted, Session};
+use crate::session::{Action, Expected, Session};
 
 /// Where the error code of an ApiVersions response is, in every version.
 const ERROR_CODE: std::ops::Range<usize> = 4..6;
@@ -34,6 +33,7 @@ pub(super) fn api_versions(incoming: &Incoming, session: &mut Session) -> Outcom
     }
     if let Ok(request) = incoming.body::<ApiVersionsRequest>() {
         session.library = Library::named(&request.client_software_name);
+        session.on_software(&request);
     }
     let expected = Expected::new(move |frame, session| {
         let is_refused = frame.get(ERROR_CODE) == Some(&ErrorCode::UNSUPPORTED_VERSION.0.to_be_bytes());
@@ -45,9 +45,11 @@ pub(super) fn api_versions(incoming: &Incoming, session: &mut Session) -> Outcom
     Ok(Action::Forward(framed(vec![incoming.frame.clone()]), Some(expected)))
 }
 
-pub(super) fn sasl_handshake(incoming: &Incoming, _: &mut Session) -> Outcome {
+pub(super) fn sasl_handshake(incoming: &Incoming, session: &mut Session) -> Outcome {
     let (SaslHandshakeRequest { mechanism }, version) = (incoming.body()?, incoming.version());
+    session.on_mechanism(&mechanism);
     if !MECHANISMS.contains(&mechanism.as_str()) {
+        session.on_login_refused(format!("the gateway passes on only logins with {}", MECHANISMS.join(", ")));
         let response = SaslHandshakeResponse {
             error_code: ErrorCode::UNSUPPORTED_SASL_MECHANISM.0,
             mechanisms: MECHANISMS.map(str::to_owned).to_vec(),
@@ -56,31 +58,34 @@ pub(super) fn sasl_handshake(incoming: &Incoming, _: &mut Session) -> Outcome {
     }
     let expected = changed_by::<SaslHandshakeRequest>(incoming, move |response, session| {
         response.mechanisms.retain(|mechanism| MECHANISMS.contains(&mechanism.as_str()));
-        if response.error_code == 0 {
-            session.login.on_handshake(mechanism, version);
+        match ErrorCode(response.error_code) {
+            ErrorCode::NONE => session.login.on_handshake(mechanism, version),
+            code => session.on_login_refused(format!("the broker does not accept {mechanism}: {code}")),
         }
     });
     Ok(Action::Forward(framed(vec![incoming.frame.clone()]), Some(expected.awaited_if(true))))
 }
 
 pub(super) fn sasl_authenticate(incoming: &Incoming, session: &mut Session) -> Outcome {
-    fn on_accepted(session: &mut Session, token: &[u8], challenge: &[u8]) {
-        if let Some(user) = session.login.on_accepted(token, challenge) {
-            session.note(Noted::Name(Used::ScramUser(user)));
+    fn on_accepted(session: &mut Session, challenge: &[u8]) {
+        if session.login.on_accepted(challenge) {
+            session.on_login_accepted();
         }
     }
     let expected = if session.login.expects_bare_token() {
         // A broker that refuses such a token closes the connection.
-        let token = incoming.frame.clone();
+        session.on_token(&incoming.frame);
         Expected::new(move |challenge, session| {
-            on_accepted(session, &token, &challenge);
+            on_accepted(session, &challenge);
             Ok(reply(framed(vec![challenge])))
         })
     } else {
-        let SaslAuthenticateRequest { auth_bytes } = incoming.body()?;
+        session.on_token(&incoming.body::<SaslAuthenticateRequest>()?.auth_bytes);
         changed_by::<SaslAuthenticateRequest>(incoming, move |response, session| {
-            if response.error_code == 0 {
-                on_accepted(session, &auth_bytes, &response.auth_bytes);
+            match ErrorCode(response.error_code) {
+                ErrorCode::NONE => on_accepted(session, &response.auth_bytes),
+                code => session
+                    .on_login_refused(response.error_message.clone().unwrap_or_else(|| code.to_string())),
             }
         })
     };

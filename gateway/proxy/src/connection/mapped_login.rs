@@ -52,6 +52,7 @@ impl MappedLogin<'_> {
                 return self.answer(answer).await;
             }
             Ok(Err(error)) if error.is_unauthorized() => {
+                lock(&link.session).on_mapped_login_refused(verified.user(), error.to_string());
                 return Err(self.deny(verified.denied(cluster, &error.to_string())?).await);
             }
             Ok(Err(error)) => error.to_string(),

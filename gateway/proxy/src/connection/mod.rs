@@ -22,6 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use strait_gateway_core::{ProxyHeader, Session, Violation};
+use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frames, ReadHalf, WriteHalf, plain_halves, tls_halves};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -29,7 +30,7 @@ use tokio::sync::{SetOnce, mpsc};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 
-use crate::instance::{CurrentRoute, Instance};
+use crate::instance::{CurrentRoute, Instance, lock};
 use crate::logins::User;
 use crate::metrics::Reason;
 use crate::tls::{CertifiedClient, Tls};
@@ -68,6 +69,8 @@ struct Client {
     frames: Frames<ReadHalf>,
     outbox: Outbox<WriteHalf>,
     certified: Option<CertifiedClient>,
+    /// Its client id, once its session has ended.
+    id: String,
 }
 
 /// What both loops share.
@@ -129,6 +132,17 @@ impl Link<'_> {
         self.instance.traffic.route_after(Some(self.route.0.term())).await;
     }
 
+    /// Notes a refused login. It is why the connection has ended, even if the client was the first to close it.
+    fn failed_login(&self, closed: Closed) -> Closed {
+        let Some(failed) = lock(&self.session).take_failed_login() else { return closed };
+        lock(&self.instance.clients).on_failed_login(&failed, self.route.0.term(), unix_ms());
+        if failed.login.is_some_and(|login| login.is_mapped()) {
+            closed
+        } else {
+            Closed::new(Reason::Login, failed.reason)
+        }
+    }
+
     /// Whether the logins file no longer has the entry with which the client has logged in.
     fn is_revoked(&self) -> bool {
         let mapped = self.instance.logins.as_ref().zip(self.user.get());
@@ -160,7 +174,8 @@ impl Accepted<'_> {
         };
         match opened.unwrap_or_else(|_| Err(Closed::new(Reason::Tls, "the handshake timed out"))) {
             Ok(mut client) => {
-                self.report(self.relay(&mut client, drain).await);
+                let closed = self.relay(&mut client, drain).await;
+                self.report(closed, &client.id);
                 // Closing with unread requests would reset the connection, and the client could lose its last responses.
                 let closed = async {
                     drop(client.outbox.writer().shutdown().await);
@@ -168,18 +183,30 @@ impl Accepted<'_> {
                 };
                 drop(timeout(CLOSING_LIMIT, Box::pin(closed)).await);
             }
-            Err(closed) => self.report(closed),
+            Err(closed) => self.report(closed, ""),
         }
     }
 
-    fn report(&self, Closed(closed): Closed) {
+    /// A client that is turned away again and again is logged only once.
+    pub(crate) fn report(&self, Closed(closed): Closed, client_id: &str) {
         let Some((reason, detail)) = closed else { return };
         self.instance.counters.on_closed(reason);
-        match reason {
-            Reason::Switch | Reason::Idle => {
-                debug!(peer = %self.peer, broker = self.broker, detail, "closed a client connection")
+        let is_news = match reason {
+            Reason::Switch | Reason::Idle => false,
+            Reason::Broker => true,
+            _ => {
+                let address = self.peer.ip();
+                let client = if client_id.is_empty() {
+                    address.to_string()
+                } else {
+                    format!("{client_id} at {address}")
+                };
+                lock(&self.instance.clients).refusals.note(&client, (reason.into(), &detail), unix_ms())
             }
-            _ => info!(peer = %self.peer, broker = self.broker, detail, "closed a client connection"),
+        };
+        match is_news {
+            true => info!(peer = %self.peer, broker = self.broker, detail, "closed a client connection"),
+            false => debug!(peer = %self.peer, broker = self.broker, detail, "closed a client connection"),
         }
     }
 
@@ -203,7 +230,7 @@ impl Accepted<'_> {
         };
         let memory = &self.instance.memory;
         let frames = Frames::new(reader, self.instance.largest_request(), Arc::clone(&memory.logins));
-        Ok(Client { frames, outbox: Outbox::new(writer), certified })
+        Ok(Client { frames, outbox: Outbox::new(writer), certified, id: String::new() })
     }
 
     async fn relay(&self, client: &mut Client, mut drain: Pin<&mut impl Future<Output = ()>>) -> Closed {
@@ -240,7 +267,8 @@ impl Accepted<'_> {
             () = async { link.revoked().await; sleep(CLOSING_LIMIT).await } => Closed::BY_CLIENT,
             () = async { link.switched().await; sleep(CLOSING_LIMIT).await } => Closed::by_switch(),
         };
-        if link.is_revoked() { Closed::by_revocation() } else { closed }
+        client.id = lock(&link.session).client_id().to_owned();
+        if link.is_revoked() { Closed::by_revocation() } else { link.failed_login(closed) }
     }
 }
 

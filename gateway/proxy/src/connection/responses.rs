@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strait_gateway_core::{Acknowledgement, Expected, Gate, Now, Pass, Session};
+use strait_gateway_core::{Acknowledgement, Expected, Gate, Noted, Now, Pass, Session};
 use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frame, MemoryShare, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
@@ -64,8 +64,15 @@ pub(super) struct Responses<'a> {
 pub(super) fn hand_over_news(instance: &Instance, session: &mut Session) {
     let news = session.take_news();
     if !news.is_empty() {
-        let (mut usage, now_ms) = (lock(&instance.usage), unix_ms());
-        news.into_iter().for_each(|noted| usage.note(noted, now_ms));
+        let now_ms = unix_ms();
+        for noted in news {
+            match noted {
+                Noted::Name(used) => lock(&instance.usage).note(used, now_ms),
+                Noted::TopicId(id) => lock(&instance.usage).note_topic(id, now_ms),
+                Noted::Leader(member) => lock(&instance.usage).note_leader(member, now_ms),
+                Noted::Client(observation) => lock(&instance.clients).note(observation, now_ms),
+            }
+        }
     }
 }
 
@@ -172,7 +179,9 @@ impl<'a> Responses<'a> {
     }
 
     fn broker_gone(&self) -> Closed {
-        match lock(&self.link.session).is_logged_in() {
+        let mut session = lock(&self.link.session);
+        session.on_broker_gone();
+        match session.is_logged_in() {
             true => Closed::new(Reason::Broker, "the broker has closed the connection"),
             false => Closed::new(Reason::Login, "the broker has not accepted the client's login"),
         }

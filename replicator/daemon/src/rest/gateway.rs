@@ -34,7 +34,7 @@ async fn get_gateway(
         Ok(Some(gateway)) => Ok(Json(gateway)),
         Ok(None) => {
             let detail = format!(
-                "as far as this daemon knows, no `strait gateway` has served the clusters of flow {flow} in the last 15 min"
+                "as far as this daemon knows, no `strait gateway` serves the clusters of flow {flow}"
             );
             Err(Problem::new(StatusCode::NOT_FOUND, "gateway-not-found", "No such gateway", detail))
         }

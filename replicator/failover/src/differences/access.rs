@@ -45,8 +45,14 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
     found.extend(uncopied_quotas(facts));
     match &access.logins {
         Ok([at_active, at_standby]) => {
-            found.extend(at_active.difference(at_standby).map(|login| missing_login(facts, login)));
-            found.extend(at_standby.difference(at_active).map(|login| surplus_login(facts, login)));
+            let mapped = facts.gateway.iter().flatten().map(|gateway| &gateway.mapped_users).next();
+            let is_own = |(user, _): &&Login| mapped.is_none_or(|mapped| !mapped.contains(user));
+            found.extend(
+                at_active.difference(at_standby).filter(is_own).map(|login| missing_login(facts, login)),
+            );
+            found.extend(
+                at_standby.difference(at_active).filter(is_own).map(|login| surplus_login(facts, login)),
+            );
         }
         Err(reason) => {
             let what = format!("whether {standby} has the SCRAM users of applications is");
@@ -133,11 +139,11 @@ pub fn quota_names<Name: Display>(
     (entity.into_iter().chain([key.to_owned()]).collect(), what)
 }
 
-fn mechanism_name(code: i8) -> &'static str {
+pub(super) fn mechanism_name(code: i8) -> &'static str {
     if code == 1 { "SCRAM-SHA-256" } else { "SCRAM-SHA-512" }
 }
 
-fn missing_login(facts: &Facts, (user, mechanism): &Login) -> Difference {
+pub(super) fn missing_login(facts: &Facts, (user, mechanism): &Login) -> Difference {
     let (standby, mechanism) = (&facts.target.alias, mechanism_name(*mechanism));
     let found = format!(
         "{standby} lacks the SCRAM user {user} ({mechanism}), so its applications cannot log in there"

@@ -17,6 +17,8 @@ mod transactions;
 mod access;
 // Schemas.
 mod schemas;
+// What the clients of a gateway depend on.
+mod clients;
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -28,6 +30,7 @@ use utoipa::ToSchema;
 use crate::readiness::Check;
 use crate::readiness::facts::Facts;
 pub use access::{PRESENT, quota_names};
+pub use clients::GATEWAY_DOWN;
 pub use configs::{COMPARED_CONFIGS, ConfigPair, ConfigPolicy};
 pub use transactions::OPEN_TRANSACTIONS;
 
@@ -64,6 +67,8 @@ pub enum Kind {
     User,
     Quota,
     Schema,
+    /// Something that the clients of a gateway depend on.
+    Client,
 }
 
 impl Kind {
@@ -77,6 +82,7 @@ impl Kind {
             Self::Group => Some(Check::Groups),
             Self::Acl | Self::User | Self::Quota => Some(Check::Permissions),
             Self::Schema => Some(Check::Schemas),
+            Self::Client => Some(Check::Gateways),
         }
     }
 }
@@ -91,7 +97,7 @@ impl Kind {
 pub enum State {
     /// The flow is not protected, and a planned move is refused.
     Blocking,
-    /// The same, even with `force`, because the standby keeps records for a shorter time.
+    /// The same, even with `force`, because a move would delete records or give them the wrong schemas.
     BlocksMove,
     /// Only a person can remove or accept it. The flow is not protected until then, but a move is possible.
     Warning,
@@ -152,6 +158,7 @@ pub fn list(facts: &Facts) -> Vec<Difference> {
         transactions::compare(facts, &mut found);
         access::compare(facts, &mut found);
         schemas::compare(facts, &mut found);
+        clients::compare(facts, &mut found);
     }
     found.iter_mut().for_each(|one| one.apply(&facts.acceptances, &facts.flow));
     distinct(found)

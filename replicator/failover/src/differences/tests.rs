@@ -10,10 +10,11 @@ use strait_replicator_core::topic_plan::ConfigOrigin;
 
 use super::State::*;
 use super::*;
+use crate::gateways::{Certificate, Login, Risk, Term, Trial};
 use crate::permissions::{MissingAcl, Right};
-use crate::readiness::facts::{LogStart, SchemaFacts, SyncState, WhyUncopied, WhyUnsynced};
+use crate::readiness::facts::{GatewayFacts, LogStart, SchemaFacts, SyncState, WhyUncopied, WhyUnsynced};
 use crate::readiness::tests::{
-    Fault, group, missing_acl, outage, remote, set_config, shop, source, uncopied, unsynced, well,
+    Fault, gateway, group, missing_acl, outage, remote, set_config, shop, source, uncopied, unsynced, well,
 };
 use crate::readiness::{Readiness, WorkerReadiness};
 
@@ -44,6 +45,25 @@ fn start(facts: &mut Facts, of_active: Option<i64>, is_followed: bool) {
 
 fn create() -> Right {
     Right { resource: None, principal: "User:app".to_owned(), operation: Operation(5) }
+}
+
+/// A client of the gateway has logged in as `shop`.
+fn log_in<'a>(facts: &'a mut Facts, mechanism: &str, trial: Option<Trial>) -> &'a mut GatewayFacts {
+    let (login, gateway) = (Login::new(mechanism, "shop"), gateway(facts));
+    gateway.clients.on_accepted(login.clone(), Term::FIRST, 0);
+    if let Some(trial) = trial {
+        gateway.clients.on_trial(&login, ("west", trial), 0);
+    }
+    gateway
+}
+
+fn certify(facts: &mut Facts, days: i64, lacks_name: Option<&str>) {
+    let (ends_at_ms, lacks_name) = (facts.now_ms + days * 86_400_000, lacks_name.map(str::to_owned));
+    gateway(facts).certificates.insert(Certificate {
+        key: "certificate_file".to_owned(),
+        ends_at_ms,
+        lacks_name,
+    });
 }
 
 const MISSING_USER: Fault = |facts| facts.access.logins = Ok([shop(), BTreeSet::new()]);
@@ -136,11 +156,44 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         let schemas = facts.schemas.as_mut().expect("registries");
         (schemas.missing, schemas.first_conflict) = (2, Some("id 7".to_owned()));
     }),
+    (GATEWAY_DOWN, Blocking, true, "stopped or silent", |facts| gateway(facts).instances = 0),
+    ("client/group/billing", Blocking, false, "does not sync", |facts| gateway(facts).unsynced_groups.push("billing".to_owned())),
+    ("client/login/PLAIN/shop", Blocking, true, "west refuses the login of shop with PLAIN (no)", |facts| {
+        log_in(facts, "PLAIN", Some(Trial::Refused("no".to_owned())));
+    }),
+    ("unknown/client/login/OAUTHBEARER/shop", Unknown, false, "tried it yet", |facts| _ = log_in(facts, "OAUTHBEARER", None)),
+    ("user/shop/SCRAM-SHA-256", Blocking, true, "cannot log in", |facts| log_in(facts, "SCRAM-SHA-256", None).scram_users = Ok(shop())),
+    ("unknown/client/passwords", Unknown, false, "passwords of shop", |facts| log_in(facts, "SCRAM-SHA-512", None).scram_users = Ok(shop())),
+    ("unknown/client/login/SCRAM-SHA-512/shop", Unknown, false, "denied", |facts| {
+        log_in(facts, "SCRAM-SHA-512", None).scram_users = Err("denied".to_owned());
+    }),
+    ("client/risk/acks=0", Warning, true, "(client ids: metrics)", |facts| _ = gateway(facts).clients.on_risk(Risk::NoAcks, "metrics", 0)),
+    ("client/bypass/billing", Blocking, true, "1 member connected directly to east (old)", |facts| {
+        gateway(facts).bypassing_members = Ok([("billing".to_owned(), vec!["old".to_owned()])].into());
+    }),
+    ("unknown/client/bypass", Unknown, false, "denied", |facts| gateway(facts).bypassing_members = Err("denied".to_owned())),
+    ("client/registry", BlocksMove, false, "wrong schemas", |facts| gateway(facts).obstacle = Some("wrong schemas".to_owned())),
+    ("client/registry", Warning, true, "read-only", |facts| {
+        gateway(facts);
+        facts.schemas.as_mut().expect("registries").synced = 1;
+    }),
+    ("client/certificate/certificate_file", Warning, false, "expires in 20 d", |facts| certify(facts, 20, None)),
+    ("client/certificate/certificate_file", Blocking, true, "expires in 2 d", |facts| certify(facts, 2, None)),
+    ("client/certificate/certificate_file", Blocking, false, "expired 1 d", |facts| certify(facts, -1, None)),
+    ("client/certificate/name", Warning, true, "not valid for kafka.example", |facts| certify(facts, 90, Some("kafka.example"))),
 ];
 
 #[test]
 fn equal_clusters_have_no_difference() {
     assert_eq!(list(&equal()), []);
+    assert_eq!(list(&with(|facts| _ = log_in(facts, "PLAIN", Some(Trial::Accepted)))), []);
+}
+
+#[test]
+fn a_mapped_user_needs_no_login_of_its_own_at_the_standby() {
+    let mut facts = with(MISSING_USER);
+    log_in(&mut facts, "mapped", Some(Trial::Accepted)).mapped_users.insert("shop".to_owned());
+    assert_eq!(list(&facts), []);
 }
 
 #[test]

@@ -7,6 +7,8 @@
 mod arrival;
 // Which instances an operation has to wait for.
 mod attendance;
+// The logins, libraries and settings of clients.
+mod clients;
 // Which batches of idempotent producers were copied.
 mod copied_batches;
 // What operations tell the instances.
@@ -21,16 +23,26 @@ mod restarts;
 mod presence;
 // The names of all these records, and reading them.
 mod records;
+// The clients that an instance has turned away.
+mod refusals;
+// The libraries and settings that a move harms.
+mod risks;
 // What the clients of a gateway use.
 mod usage;
+// How one instance stores that.
+mod used_names;
 
 pub use arrival::{Arrival, CarriedTransaction, Cuts, LastBatch, Producer, Seats, TopicIds};
 pub use attendance::Attendance;
+pub use clients::{Clients, Login, LoginUse, Trial};
 pub use copied_batches::{CopiedBatches, MOST_SEQUENCES, SEQUENCES_MS};
 pub use directive::{Directive, LAST_TERM, Order, Phase, StoredArrival, Term};
 pub use leaders::{Leaders, StaticMember};
 pub use pause::PauseFacts;
-pub use presence::Presence;
-pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, owner_of};
+pub use presence::{Certificate, Presence};
+pub use records::{Board, DamagedRecord, Records, arrival_records, is_owner, mapped_users_record, owner_of};
+pub use refusals::{Refusal, Refusals};
 pub use restarts::Restarts;
-pub use usage::{Offer, Usage, Use, Used};
+pub use risks::Risk;
+pub use usage::{Offer, REWRITE_INTERVAL_MS, Usage, Use, Used};
+pub use used_names::UsedNames;

@@ -2,19 +2,21 @@
 //!
 //! Each directive and each arrival has a name of its own, so a write that arrives late replaces nothing newer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Arrival, Directive, Order, Presence, StoredArrival, Usage};
+use super::{Arrival, Clients, Directive, Order, Presence, StoredArrival, Usage};
 
 const OWNER: &str = "gateway/";
 const DIRECTIVE: &str = "directive/";
 const ARRIVAL: &str = "arrival/";
 const PRESENCE: &str = "presence/";
 const USAGE: &str = "usage/";
+const CLIENTS: &str = "clients/";
+const MAPPED: &str = "mapped/";
 /// Brokers take batches of 1 MiB by default.
 const PART_BYTES: usize = 500_000;
 
@@ -70,6 +72,17 @@ pub fn arrival_records(operation: &str, arrival: &Arrival) -> (StoredArrival, Ve
     (stored, records)
 }
 
+/// The name and the text of the record with the users that an instance's logins file names, at the gateway or at a cluster. It has as
+/// many as fit.
+pub fn mapped_users_record(instance: &str, users: &BTreeSet<String>) -> (String, String) {
+    let mut bytes = 0;
+    let fitting = users.iter().take_while(|user| {
+        bytes += json(user).len() + 1;
+        bytes <= PART_BYTES
+    });
+    (format!("{MAPPED}{instance}"), json(&Vec::from_iter(fitting)))
+}
+
 impl StoredArrival {
     fn names(&self) -> impl Iterator<Item = String> {
         (0..self.parts).map(|part| format!("{ARRIVAL}{}/{}/{part}", self.operation, self.parts))
@@ -95,6 +108,13 @@ impl Usage {
     /// Its name and text.
     pub fn record(&self, instance: &str) -> (String, String) {
         (format!("{USAGE}{instance}"), json(self))
+    }
+}
+
+impl Clients {
+    /// Its name and text.
+    pub fn record(&self, instance: &str) -> (String, String) {
+        (format!("{CLIENTS}{instance}"), json(self))
     }
 }
 
@@ -126,8 +146,12 @@ impl Records {
     }
 
     /// The names of the records that an instance has left behind.
-    pub fn names_of(instance: &str) -> [String; 2] {
-        [PRESENCE, USAGE].map(|kind| format!("{kind}{instance}"))
+    pub fn names_of(&self, instance: &str) -> Vec<String> {
+        let names = [PRESENCE, USAGE, CLIENTS, MAPPED].into_iter().flat_map(|kind| {
+            let own = self.below(kind).filter(|(name, _)| name.split('/').next() == Some(instance));
+            own.map(move |(name, _)| format!("{kind}{name}"))
+        });
+        names.collect()
     }
 
     /// The names of the directives before this one, and of the arrivals that only those needed.
@@ -214,13 +238,37 @@ impl Board {
     /// What the clients of all instances have used. A record that cannot be parsed makes it incomplete.
     pub fn usage(&self, now_ms: i64) -> Usage {
         let mut all = Usage::default();
-        for (_, text) in self.0.iter().flat_map(|records| records.below(USAGE)) {
+        for text in self.distinct(USAGE) {
             match serde_json::from_str(text) {
                 Ok(usage) => all.merge(usage, now_ms),
                 Err(_) => all.overflowed_at_ms = Some(now_ms),
             }
         }
         all
+    }
+
+    /// The same for their logins and risks.
+    pub fn clients(&self, now_ms: i64) -> Clients {
+        let mut all = Clients::default();
+        for text in self.distinct(CLIENTS) {
+            match serde_json::from_str(text) {
+                Ok(clients) => all.merge(clients),
+                Err(_) => all.incomplete_at_ms = Some(now_ms),
+            }
+        }
+        all.expire(now_ms);
+        all
+    }
+
+    /// The users that need no login of the same name at the other cluster, because the gateway has other credentials for them there.
+    pub fn mapped_users(&self) -> BTreeSet<String> {
+        let lists = self.distinct(MAPPED).into_iter().map(serde_json::from_str::<Vec<String>>);
+        lists.flatten().flatten().collect()
+    }
+
+    /// The texts of one kind of record. Both clusters have the same ones, unless an instance has not reached both.
+    fn distinct(&self, kind: &'static str) -> BTreeSet<&str> {
+        self.0.iter().flat_map(|records| records.below(kind)).map(|(_, text)| text).collect()
     }
 }
 

@@ -6,14 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use super::Leaders;
 
-/// Topics, groups and users count for this long after their last use.
-const REMEMBERED_MS: i64 = 3_600_000;
+/// Topics, groups, members and logins count for this long after their last use.
+pub(super) const REMEMBERED_MS: i64 = 3_600_000;
 /// A transactional id counts for as long as Kafka keeps it by default, because its producer may be idle.
 const TRANSACTION_REMEMBERED_MS: i64 = 7 * 86_400_000;
-/// A later use is noted only after this time, so that the record is seldom written.
-const PRECISION_MS: i64 = 10 * 60_000;
-/// For each kind of name. The record has to fit into one batch.
-const MOST_BYTES: usize = 200_000;
+/// Later uses are stored at this interval, so that a record is seldom written.
+pub const REWRITE_INTERVAL_MS: i64 = 10 * 60_000;
+/// A use after such a break is stored at once, because the stored one could expire before the next interval ends.
+pub(super) const LONG_BREAK_MS: i64 = REMEMBERED_MS / 2;
+/// For each kind of name. A record has to fit into one batch.
+const MOST_BYTES: usize = 150_000;
+/// They differ between clusters and cannot be copied. Their readers, such as lag monitors, continue with those of the new cluster.
+const KAFKAS_OWN_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 /// What each name takes beside its own bytes.
 const ENTRY_BYTES: usize = 70;
 
@@ -25,7 +29,8 @@ pub enum Used {
     Group(String, Option<(i32, i32)>),
     /// Only InitProducerId has the transaction timeout.
     TransactionalId(String, Option<i32>),
-    ScramUser(String),
+    /// The id that the coordinator has given a member of a group.
+    Member(String),
 }
 
 /// The last use of a name.
@@ -55,7 +60,7 @@ pub struct Usage {
     pub topics: BTreeMap<String, Use>,
     pub groups: BTreeMap<String, Use>,
     pub transactional_ids: BTreeMap<String, Use>,
-    pub scram_users: BTreeMap<String, Use>,
+    pub members: BTreeMap<String, Use>,
     /// When a name was last left out, because the record was full.
     pub overflowed_at_ms: Option<i64>,
     /// By alias. An instance that starts while the standby is down learns here what that cluster supports.
@@ -83,16 +88,36 @@ impl Offer {
     }
 }
 
+impl Use {
+    fn with(self, other: Self) -> Self {
+        let (later, earlier) = if other.at_ms >= self.at_ms { (other, self) } else { (self, other) };
+        Self {
+            at_ms: later.at_ms,
+            timeout_ms: later.timeout_ms.or(earlier.timeout_ms),
+            rebalance_ms: later.rebalance_ms.or(earlier.rebalance_ms),
+        }
+    }
+}
+
+impl Used {
+    pub fn name(&self) -> &str {
+        let (Self::Topic(name) | Self::Group(name, _) | Self::TransactionalId(name, _) | Self::Member(name)) =
+            self;
+        name
+    }
+}
+
 impl Usage {
-    /// Notes a use. Returns whether the record has changed.
-    pub fn note(&mut self, used: Used, at_ms: i64) -> bool {
+    /// Notes a use, if one record has room for it. Returns whether that record must be stored now.
+    pub(super) fn note(&mut self, used: Used, at_ms: i64) -> bool {
         let (kind, name, timeout_ms, rebalance_ms) = match used {
+            Used::Topic(name) if KAFKAS_OWN_TOPICS.contains(&name.as_str()) => return false,
             Used::Topic(name) => (0, name, None, None),
             Used::Group(name, timeouts) => {
                 (1, name, timeouts.map(|both| both.0), timeouts.map(|both| both.1))
             }
             Used::TransactionalId(name, timeout_ms) => (2, name, timeout_ms, None),
-            Used::ScramUser(name) => (3, name, None, None),
+            Used::Member(name) => (3, name, None, None),
         };
         self.add(kind, name, Use { at_ms, timeout_ms, rebalance_ms })
     }
@@ -102,23 +127,22 @@ impl Usage {
             (&mut self.topics, REMEMBERED_MS),
             (&mut self.groups, REMEMBERED_MS),
             (&mut self.transactional_ids, TRANSACTION_REMEMBERED_MS),
-            (&mut self.scram_users, REMEMBERED_MS),
+            (&mut self.members, REMEMBERED_MS),
         ]
     }
 
-    fn add(&mut self, kind: usize, name: String, new: Use) -> bool {
+    /// Removes all names, each with the number of its kind.
+    pub(super) fn take_names(&mut self) -> impl Iterator<Item = (usize, String, Use)> + use<> {
+        self.bytes = Default::default();
+        let kinds = self.kinds().map(|(names, _)| std::mem::take(names)).into_iter().enumerate();
+        kinds.flat_map(|(kind, names)| names.into_iter().map(move |(name, used)| (kind, name, used)))
+    }
+
+    pub(super) fn add(&mut self, kind: usize, name: String, new: Use) -> bool {
         if let Some(known) = self.kinds()[kind].0.get_mut(&name) {
-            let (later, earlier) = if new.at_ms >= known.at_ms { (new, *known) } else { (*known, new) };
-            let merged = Use {
-                at_ms: if new.at_ms.saturating_sub(known.at_ms) < PRECISION_MS {
-                    known.at_ms
-                } else {
-                    new.at_ms
-                },
-                timeout_ms: later.timeout_ms.or(earlier.timeout_ms),
-                rebalance_ms: later.rebalance_ms.or(earlier.rebalance_ms),
-            };
-            return std::mem::replace(known, merged) != merged;
+            let before = std::mem::replace(known, known.with(new));
+            return *known != Use { at_ms: known.at_ms, ..before }
+                || known.at_ms.saturating_sub(before.at_ms) >= LONG_BREAK_MS;
         }
         while self.bytes[kind] + size_of_entry(&name) > MOST_BYTES {
             // Some applications take a new transactional id at each start or checkpoint, so those that have long been idle give way.
@@ -135,8 +159,9 @@ impl Usage {
             {
                 return false;
             }
-            let is_news =
-                self.overflowed_at_ms.is_none_or(|at_ms| new.at_ms.saturating_sub(at_ms) >= PRECISION_MS);
+            let is_news = self
+                .overflowed_at_ms
+                .is_none_or(|at_ms| new.at_ms.saturating_sub(at_ms) >= REWRITE_INTERVAL_MS);
             if is_news {
                 self.overflowed_at_ms = Some(new.at_ms);
             }
@@ -147,13 +172,11 @@ impl Usage {
         true
     }
 
-    /// Adds what another instance has noted, as far as it still counts.
+    /// Adds all of another record that still counts.
     pub fn merge(&mut self, mut other: Self, now_ms: i64) {
         other.expire(now_ms);
-        for (kind, (names, _)) in other.kinds().into_iter().enumerate() {
-            for (name, used) in std::mem::take(names) {
-                self.add(kind, name, used);
-            }
+        for (kind, name, used) in other.take_names() {
+            self.kinds()[kind].0.entry(name).and_modify(|known| *known = known.with(used)).or_insert(used);
         }
         self.overflowed_at_ms = self.overflowed_at_ms.max(other.overflowed_at_ms);
         self.leaders.merge(other.leaders);
@@ -186,12 +209,12 @@ mod tests {
     #[test]
     fn a_repeated_use_changes_the_record_only_seldom_and_keeps_the_timeouts() {
         let (mut usage, group) = (Usage::default(), |timeouts| Used::Group("billing".to_owned(), timeouts));
-        let changes = [(None, 0), (Some((10, 20)), 1), (None, 2), (None, PRECISION_MS)]
+        let changes = [(None, 0), (Some((10, 20)), 1), (None, 2), (None, 2 + LONG_BREAK_MS)]
             .map(|(timeouts, at_ms)| usage.note(group(timeouts), at_ms));
         assert_eq!(changes, [true, true, false, true]);
         assert_eq!(
             usage.groups["billing"],
-            Use { at_ms: PRECISION_MS, timeout_ms: Some(10), rebalance_ms: Some(20) }
+            Use { at_ms: 2 + LONG_BREAK_MS, timeout_ms: Some(10), rebalance_ms: Some(20) }
         );
     }
 
@@ -205,12 +228,18 @@ mod tests {
     }
 
     #[test]
+    fn a_lag_monitor_uses_no_topic_that_a_move_would_need() {
+        let mut usage = Usage::default();
+        assert!(!usage.note(Used::Topic("__consumer_offsets".to_owned()), NOW) && usage.topics.is_empty());
+    }
+
+    #[test]
     fn a_full_record_fits_into_a_batch_and_says_that_it_is_full() {
         let mut usage = Usage::default();
         for name in (0..3_000).map(|number| format!("\u{1}\"{number}")) {
             usage.note(Used::Group(name.clone(), Some((i32::MAX, i32::MAX))), NOW);
             usage.note(Used::TransactionalId(name.clone(), Some(i32::MAX)), NOW);
-            usage.note(Used::ScramUser(name.clone()), NOW);
+            usage.note(Used::Member(name.clone()), NOW);
             usage.note(Used::Topic(name), NOW);
         }
         assert_eq!(usage.overflowed_at_ms, Some(NOW));

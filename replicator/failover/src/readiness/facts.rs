@@ -11,6 +11,7 @@ use strait_replicator_core::topic_plan::ConfigEntry;
 
 use super::text::between;
 use crate::differences::{Acceptance, ConfigPolicy, Kind};
+use crate::gateways::{Certificate, Clients};
 use crate::permissions::{Login, MissingAcl, Right};
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
@@ -123,6 +124,8 @@ impl Default for UnsyncedFacts {
 pub struct GatewayFacts {
     pub instances: usize,
     pub silent_instances: Vec<String>,
+    /// When any instance last reported, even one that has stopped.
+    pub seen_at_ms: i64,
     /// Those that cannot reach the target.
     pub cut_off_instances: Vec<String>,
     /// The clusters and ids of the brokers for which an instance has no port.
@@ -134,8 +137,15 @@ pub struct GatewayFacts {
     /// Why they cannot move, whichever topics they use.
     pub obstacle: Option<String>,
     pub unsynced_groups: Vec<String>,
-    /// SCRAM users that the target does not have.
-    pub missing_users: Known<Vec<String>>,
+    pub clients: Clients,
+    /// The users in the gateway's logins file, by their names at the gateway and at both clusters.
+    pub mapped_users: BTreeSet<String>,
+    /// Those of the target. They are read only if clients use SCRAM.
+    pub scram_users: Known<BTreeSet<Login>>,
+    /// By group: the members that the gateway has not seen, each as its client id and host.
+    pub bypassing_members: Known<BTreeMap<String, Vec<String>>>,
+    /// Those of all running instances.
+    pub certificates: BTreeSet<Certificate>,
     /// Some names are not known.
     pub has_overflowed: bool,
     pub next_term: u64,

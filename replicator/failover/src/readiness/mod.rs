@@ -22,6 +22,7 @@ use facts::Facts;
 pub use rpo::{RpoHistory, RpoHour, RpoSample};
 pub use text::counted;
 pub use workers::WorkerReadiness;
+pub(crate) use {checks::expiry, text::between, text::some_of};
 
 /// What is checked, in the order in which it is shown.
 #[derive(

@@ -627,17 +627,11 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Gateways, Failure, "b cannot reach west", "log", |facts| {
             gateway(facts).cut_off_instances.push("b".to_owned())
         }),
-        (Check::Gateways, Failure, "log in as app", "create that user", |facts| {
-            gateway(facts).missing_users = Ok(vec!["app".to_owned()])
-        }),
         (Check::Gateways, Failure, "than Strait can track", "--force", |facts| {
             gateway(facts).has_overflowed = true
         }),
         (Check::Gateways, Failure, "limit of 2047 moves", "aliases", |facts| {
             gateway(facts).next_term = 2_047
-        }),
-        (Check::Gateways, Warning, "SCRAM users of west are not known", "evaluate", |facts| {
-            gateway(facts).missing_users = Err("denied".to_owned())
         }),
         (Check::Gateways, Warning, "b is silent", "check that instance", |facts| {
             gateway(facts).silent_instances.push("b".to_owned())
@@ -721,7 +715,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
 };
 
 /// Adds a gateway whose clients can move.
-fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
+pub(crate) fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
     let gateway = facts::GatewayFacts {
         instances: 2,
         silent_instances: Vec::new(),
@@ -731,7 +725,12 @@ fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
         unfit_topics: Vec::new(),
         obstacle: None,
         unsynced_groups: Vec::new(),
-        missing_users: Ok(Vec::new()),
+        seen_at_ms: facts.now_ms,
+        clients: Default::default(),
+        mapped_users: Default::default(),
+        scram_users: Ok(Default::default()),
+        bypassing_members: Ok(Default::default()),
+        certificates: Default::default(),
         has_overflowed: false,
         next_term: 1,
     };

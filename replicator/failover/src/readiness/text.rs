@@ -20,7 +20,7 @@ pub(super) fn seconds(seconds: f64) -> String {
 }
 
 /// From one time to another, milliseconds since 1970.
-pub(super) fn between(from_ms: i64, to_ms: i64) -> String {
+pub(crate) fn between(from_ms: i64, to_ms: i64) -> String {
     seconds(to_ms.saturating_sub(from_ms) as f64 / 1_000.0)
 }
 
@@ -37,7 +37,7 @@ pub(super) fn bytes(bytes: i64) -> String {
 }
 
 /// The first of a list, and how many more there are.
-pub(super) fn some_of<T: Display>(items: impl IntoIterator<Item = T>) -> String {
+pub(crate) fn some_of<T: Display>(items: impl IntoIterator<Item = T>) -> String {
     let mut items = items.into_iter();
     let named: Vec<String> = items.by_ref().take(NAMED).map(|item| item.to_string()).collect();
     match items.count() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use strait_failover::gateways::Refusal;
 use strait_failover::readiness::{GroupReplay, LossEstimate};
 use strait_failover::report::DrillStep;
 
@@ -120,6 +121,10 @@ pub(crate) struct Gateway {
     pub(crate) cluster: String,
     pub(crate) phase: String,
     pub(crate) instances: Vec<GatewayInstance>,
+    #[serde(default)]
+    pub(crate) refusals: Vec<Refusal>,
+    #[serde(default)]
+    pub(crate) lockouts: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]

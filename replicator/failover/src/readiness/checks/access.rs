@@ -1,6 +1,7 @@
 //! Whether Strait can copy back, and how long its credentials last.
 
 use super::Findings;
+use crate::readiness::Level;
 use crate::readiness::facts::{Credential, Facts, ReverseFlow};
 use crate::readiness::text::{between, counted, some_of};
 use crate::way_back::WayBack;
@@ -93,18 +94,21 @@ pub(super) fn credentials(facts: &Facts, findings: &mut Findings) -> String {
 }
 
 fn judge(credential: &Credential, name: &str, ends_at_ms: i64, now_ms: i64, findings: &mut Findings) {
-    let left_ms = ends_at_ms - now_ms;
-    if left_ms <= 0 {
-        let found = format!("{name} expired {} ago", between(ends_at_ms, now_ms));
-        findings.failure(found, "renew it: files are read again without a restart");
-    } else if !credential.is_renewed && left_ms < ENDING_WARNING_MS {
-        let (found, fix) = (
-            format!("{name} expires in {}", between(now_ms, ends_at_ms)),
-            "renew it: files are read again without a restart",
-        );
-        match left_ms < ENDING_FAILURE_MS {
-            true => findings.failure(found, fix),
-            false => findings.warning(found, fix),
-        }
+    let fix = "renew it: files are read again without a restart";
+    match expiry(name, ends_at_ms, now_ms).filter(|_| !credential.is_renewed || ends_at_ms <= now_ms) {
+        Some((Level::Failure, found)) => findings.failure(found, fix),
+        Some((_, found)) => findings.warning(found, fix),
+        None => {}
+    }
+}
+
+/// How urgent the end of a credential is, with the words for it. `None` while it is far off.
+pub(crate) fn expiry(name: &str, ends_at_ms: i64, now_ms: i64) -> Option<(Level, String)> {
+    let ending = || format!("{name} expires in {}", between(now_ms, ends_at_ms));
+    match ends_at_ms.saturating_sub(now_ms) {
+        ..=0 => Some((Level::Failure, format!("{name} expired {} ago", between(ends_at_ms, now_ms)))),
+        1..ENDING_FAILURE_MS => Some((Level::Failure, ending())),
+        ENDING_FAILURE_MS..ENDING_WARNING_MS => Some((Level::Warning, ending())),
+        _ => None,
     }
 }

@@ -1,4 +1,4 @@
-//! Whether the clients of a gateway could continue at the target.
+//! Whether the instances of a gateway could take their clients to the target. What those clients depend on is among the differences.
 
 use super::Findings;
 use crate::gateways::LAST_TERM;
@@ -6,7 +6,7 @@ use crate::readiness::facts::Facts;
 use crate::readiness::text::counted;
 
 pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
-    let (flow, target) = (&facts.flow, &facts.target.alias);
+    let target = &facts.target.alias;
     let gateway = match &facts.gateway {
         Some(Ok(gateway)) => gateway,
         Some(Err(reason)) => {
@@ -16,34 +16,10 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         }
         None => return String::new(),
     };
-    if gateway.instances == 0 {
-        findings.failure(
-            "all instances of the gateway have been stopped, so its clients cannot reach Kafka".to_owned(),
-            "start `strait gateway`; if it is no longer used, Strait forgets it after 15 min",
-        );
-    }
-    if let Some(obstacle) = &gateway.obstacle {
-        findings.failure(
-            obstacle.clone(),
-            "remove translate_schema_ids and recopy those topics, or do without the gateway",
-        );
-    }
     for (cluster, id) in &gateway.brokers_without_port {
         findings.failure(
             format!("the gateway has no port for broker {id} of {cluster}, so its clients cannot reach that broker"),
             "give gateway.broker_ids as many ids as that cluster has brokers, and restart the instances",
-        );
-    }
-    for (topic, reason) in &gateway.unfit_topics {
-        findings.failure(
-            format!("the gateway's clients use {topic}, which {reason}"),
-            format!("let {flow} copy the topic with rename = \"identity\" and offsets = \"same\", and recopy it if its offsets differ"),
-        );
-    }
-    for group in &gateway.unsynced_groups {
-        findings.failure(
-            format!("the gateway's clients use the group {group}, which {flow} does not sync"),
-            "change `groups` or `groups_exclude` of the flow",
         );
     }
     for instance in &gateway.cut_off_instances {
@@ -52,18 +28,9 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
             "see that instance's log",
         );
     }
-    match &gateway.missing_users {
-        Ok(users) => users.iter().for_each(|user| {
-            findings.failure(
-                format!("the gateway's clients log in as {user}, who has no SCRAM credentials at {target}"),
-                format!("create that user at {target} with the same password"),
-            );
-        }),
-        Err(reason) => findings.unknown(&format!("the SCRAM users of {target} are"), reason),
-    }
     if gateway.has_overflowed {
         findings.failure(
-            "the gateway's clients have used more topics, groups and transactional ids than Strait can track".to_owned(),
+            "the gateway's clients have used more topics, groups, members or transactional ids than Strait can track".to_owned(),
             "move with --force; clients that Strait does not know rejoin their groups, and abort one transaction",
         );
     }

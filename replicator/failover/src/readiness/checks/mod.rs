@@ -22,6 +22,7 @@ mod same_offsets;
 use super::facts::Facts;
 use super::{Check, CheckResult, Level};
 use crate::differences::{Difference, State};
+pub(crate) use access::expiry;
 
 /// What a check says of one thing.
 struct Finding {

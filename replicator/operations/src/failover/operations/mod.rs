@@ -46,6 +46,8 @@ mod drill;
 mod findings;
 // The clients of a gateway.
 mod gateways;
+// Whether they can log in after a switch.
+mod lockouts;
 // What applications need at the side that opens.
 mod grants;
 // Committing the offsets of groups.
@@ -184,6 +186,7 @@ pub(super) use progress::Leg;
 pub use recopy::Recopied;
 pub use request::{Asked, OperationError};
 pub use retirement::Retirement;
+pub(super) use seating::members;
 use source_growth::SourceGrowth;
 
 /// Between looks at the operations of other daemons.
@@ -302,6 +305,11 @@ impl FailoverOperations {
     pub fn gateway(&self, flow: &str) -> Result<Option<GatewayStatus>, OperationError> {
         let found = self.context.gateway_of(&self.flow(flow)?).map_err(ControlError::Conflict)?;
         Ok(found.map(|(gateway, _)| gateway))
+    }
+
+    /// What the model of health needs of it.
+    pub fn gateway_health(&self, flow: &Flow) -> Option<strait_health::facts::GatewayFacts> {
+        Some(self.context.known_gateway(flow).ok()??.health(flow))
     }
 
     /// The reports of a pair, the newest first. They are the same for both of its flows.

@@ -100,6 +100,7 @@ impl Steps {
             Action::StopCopy => self.stop_copy(direction).await,
             Action::Feed => Box::pin(self.feed(direction.opposite(), findings)).await,
             Action::Conclude if is_failover => {
+                Box::pin(self.note_lockouts(findings)).await;
                 drop(
                     timeout(self.scale().apply(SHORT_LIMIT), Box::pin(self.note_log_starts(Side::Target)))
                         .await,
@@ -107,6 +108,7 @@ impl Steps {
                 unchanged("")
             }
             Action::Conclude => {
+                Box::pin(self.note_lockouts(findings)).await;
                 // This also makes the audit note what the new standby holds.
                 let flow = self.configured_flow()?;
                 let id =

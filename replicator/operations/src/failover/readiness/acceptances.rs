@@ -14,7 +14,7 @@ use crate::failover::FailoverContext;
 /// A series by the name of the difference.
 const ACCEPTANCES: &Document<Acceptance> = &Document::new("accepted-difference/");
 
-pub(super) fn stored(context: &FailoverContext, flow: &str) -> BTreeMap<String, Acceptance> {
+pub(in crate::failover) fn stored(context: &FailoverContext, flow: &str) -> BTreeMap<String, Acceptance> {
     context.control.intact_documents(flow, ACCEPTANCES)
 }
 

@@ -7,6 +7,7 @@ use strait_failover::readiness::facts::{GatewayFacts, Known};
 use strait_replicator_flow::configuration::{Flow, Offsets};
 
 use super::acls::logins;
+use super::bypass;
 use super::clusters::Clusters;
 use crate::failover::FailoverContext;
 use crate::failover::gateway::{GatewayInstance, synced_groups, unfit_topics};
@@ -24,10 +25,11 @@ pub(super) async fn look(
             "these gateway instances still run for a retired cluster, and would not follow a move: {instances}"
         )));
     }
-    let (gateway, usage) = match context.gateway_of(flow).transpose()? {
-        Ok(found) => Some(found).filter(|(gateway, _)| gateway.cluster == flow.source)?,
+    let known = match context.known_gateway(flow).transpose()? {
+        Ok(known) => Some(known).filter(|known| known.directive.cluster == flow.source)?,
         Err(reason) => return Some(Err(reason)),
     };
+    let ((gateway, usage), clients) = (known.status(), known.board.clients(known.now_ms));
     let (mut unfit, (_, mut unsynced_groups)) =
         (unfit_topics(flow, &gateway.topics), synced_groups(flow, &usage));
     let all_unfit = unfit.len();
@@ -39,13 +41,11 @@ pub(super) async fn look(
             unsynced_groups.retain(|group| groups.contains(group));
         }
     }
-    let missing_users = match usage.scram_users.is_empty() {
-        true => Ok(Vec::new()),
-        false => clusters.ask(&flow.target, logins).await.map(|logins| {
-            let users = BTreeSet::from_iter(logins.into_iter().map(|(name, _)| name));
-            usage.scram_users.keys().filter(|user| !users.contains(*user)).cloned().collect()
-        }),
+    let scram_users = match clients.logins().keys().any(|login| login.mechanism().starts_with("SCRAM")) {
+        true => clusters.ask(&flow.target, logins).await,
+        false => Ok(BTreeSet::new()),
     };
+    let bypassing_members = Box::pin(bypass::look(context, clusters, flow, (&known, &usage))).await;
     let names = |is_named: &dyn Fn(&GatewayInstance) -> bool| {
         gateway.instances.iter().filter(|one| is_named(one)).map(|one| one.name.clone()).collect()
     };
@@ -63,7 +63,12 @@ pub(super) async fn look(
         unfit_topics: unfit.into_iter().collect(),
         obstacle: flow.obstacle_to_gateway(),
         unsynced_groups,
-        missing_users,
+        seen_at_ms: known.presences.values().map(|one| one.at_ms).max().unwrap_or_default(),
+        clients,
+        mapped_users: known.board.mapped_users(),
+        scram_users,
+        bypassing_members,
+        certificates: known.reporting().flat_map(|one| one.certificates.clone()).collect(),
         has_overflowed: usage.overflowed_at_ms.is_some(),
         next_term: term.max(gateway.term).saturating_add(1),
     }))

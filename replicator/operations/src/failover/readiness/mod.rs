@@ -4,6 +4,8 @@
 mod look;
 // The clients of a gateway.
 mod gateway;
+// The members of its groups that do not use it.
+mod bypass;
 // Connections that all flows share.
 mod clusters;
 // What the status tells of the copy and of groups.
@@ -15,7 +17,7 @@ mod log_starts;
 // Groups and quotas that no sync compares.
 mod unsynced;
 // Differences that a person has accepted.
-mod acceptances;
+pub(super) mod acceptances;
 // Topics of both sides, with their replicas and configs.
 mod topics;
 // Whether the source has the topics that the flow asks for.

@@ -1,5 +1,7 @@
 //! The actions that take the clients of a gateway along. `strait_failover::gateways` has the records and their rules.
 
+// The groups that the flow leaves out.
+mod excluded;
 // Describes the start of a term.
 mod arrival;
 // Ends transactions, and holds all writes.
@@ -184,6 +186,9 @@ impl<'a> GatewaySteps<'a> {
             return unchanged(format!("the gateway's clients have not left {alias}"));
         }
         let is_planned = operation.kind != OperationKind::Failover;
+        if is_planned {
+            self.refuse_excluded_groups(findings).await?;
+        }
         let mut arrival =
             arrival::describe(self.steps, self.left.other(), &self.directives, !is_planned).await?;
         if is_planned {

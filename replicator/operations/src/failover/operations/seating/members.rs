@@ -36,7 +36,7 @@ impl Members {
         }
     }
 
-    pub(super) fn are_consumers(&self) -> bool {
+    pub(crate) fn are_consumers(&self) -> bool {
         !matches!(self, Self::Classic(group) if group.protocol_type != "consumer")
     }
 

@@ -4,7 +4,7 @@
 //! During the hold, a task of its own commits their offsets, and seats the few that have changed, while the operation waits for the copy.
 
 // The members of groups at either side.
-pub(super) mod members;
+pub(in crate::failover) mod members;
 // The offsets of the groups, and where those without one continue.
 mod offsets;
 // Members that stand in for those of a group.
