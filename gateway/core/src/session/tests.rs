@@ -639,7 +639,20 @@ fn a_topic_without_acknowledgements_counts_only_if_the_connection_survives() {
             session.on_arrival(&incoming, at_ms).is_ok()
                 && matches!(session.on_request(&incoming), Ok(Action::Forward(_, None)))
         );
-        session.take_news().len()
+        session.take_news()
     });
-    assert_eq!(news, [0, 0, 1]);
+    let risk = Noted::Client(Observation::Risk { risk: Risk::NoAcks, client_id: "client".to_owned() });
+    assert_eq!(news, [vec![], vec![], vec![Noted::TopicId(REAL_ID), risk]]);
+}
+
+#[test]
+fn a_transactional_id_counts_only_if_the_broker_has_checked_it() {
+    let plain =
+        ProduceRequest { transactional_id: Some("payments".to_owned()), ..produce(None, (-1, -1), -1) };
+    let counts = [plain, produce(Some("payments"), (7, 3), 10)].map(|request| {
+        let mut session = session();
+        exchange(&mut session, &request, 13, &produced(ErrorCode::NONE));
+        session.take_news().contains(&Noted::Name(Used::TransactionalId("payments".to_owned(), None)))
+    });
+    assert_eq!(counts, [false, true]);
 }
