@@ -18,3 +18,6 @@ inhibit_rules:
   # If Prometheus scrapes the gateways, it has already paged for what the daemons notice too.
   - source_matchers: [alertname="StraitGatewayAllDown"]
     target_matchers: [alertname="StraitGatewaySilent"]
+  - source_matchers: [alertname="StraitGatewaySilent"]
+    target_matchers: [alertname="StraitGatewayHoldsWrites"]
+    equal: [flow]

@@ -405,6 +405,34 @@ tests:
         exp_samples:
           - labels: '{flow="east--west"}'
             value: 1
+  - name: StraitClientsLockedOut
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="clients_locked_out"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClientsLockedOut", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClientsLockedOut", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitClientsRefused
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="clients_refused"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClientsRefused", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClientsRefused", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
   - name: StraitFirstCopySlow
     interval: 1m
     input_series:

@@ -72,9 +72,29 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'No gateway of {{ $labels.flow }} reports'
-          description: 'Both clusters answer, but no instance of the gateway reports to them. Its clients probably cannot reach Kafka.'
+          summary: 'No gateway of {{ $labels.flow }} is serving'
+          description: 'All instances of the gateway are stopped or silent, or hold writes. Its clients probably cannot use Kafka.'
           runbook_url: docs/runbooks/alerts.md#straitgatewaysilent
+          dashboard_url: '/d/strait-gateway'
+      - alert: StraitClientsLockedOut
+        expr: max by (flow) (strait_problem{code="clients_locked_out"})
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Clients of {{ $labels.flow }} cannot log in since the last move'
+          description: 'The active cluster refuses logins that worked before the gateway switched to it. `strait status {{ $labels.flow }} gateway` names them.'
+          runbook_url: docs/runbooks/alerts.md#straitclientslockedout
+          dashboard_url: '/d/strait-gateway'
+      - alert: StraitClientsRefused
+        expr: max by (flow) (strait_problem{code="clients_refused"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The gateway of {{ $labels.flow }} keeps turning clients away'
+          description: '`strait status {{ $labels.flow }} gateway` names these clients and the reasons.'
+          runbook_url: docs/runbooks/alerts.md#straitclientsrefused
           dashboard_url: '/d/strait-gateway'
       # This alert has no `for`, which would leave gaps in the page. It waits a minute, except after an outage, when it takes over from
       # StraitClusterDown at once. While no daemon can tell, as during a restart, it keeps firing for up to 5 minutes.
