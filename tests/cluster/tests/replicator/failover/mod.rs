@@ -16,6 +16,8 @@ mod deletions;
 mod drills;
 // Flows along which a gateway cannot move its clients.
 mod gateway;
+// What the clients of a gateway depend on.
+mod gateway_clients;
 // A copied topic whose ACL is revoked at the source.
 mod hidden_topics;
 // Records that only their leader has.
