@@ -308,6 +308,7 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
         let topic = topics.entry(first.topic.clone()).or_insert_with(|| TopicFacts {
             remote_topic: first.remote_topic.clone(),
             uncopied_records: Some(0),
+            keeps_offsets: flow.keeps_offsets(&first.topic),
             rpo_seconds: rpo.of_topic(&first.topic),
             ..TopicFacts::default()
         });

@@ -121,6 +121,9 @@ pub struct TopicFacts {
     /// Those of them that continue if somebody accepts their loss, each with its state.
     #[serde(default)]
     pub acceptable_stops: Vec<(i32, String)>,
+    /// It has `offsets = "same"`.
+    #[serde(default)]
+    pub keeps_offsets: bool,
     /// Its remote topic was empty when the flow began to copy it, and has not caught up yet.
     #[serde(default)]
     pub is_first_copy: bool,

@@ -91,6 +91,7 @@ fn deleted_topics(flow: &FlowFacts) -> Option<Problem> {
             counted(more, "other topic")
         ),
     };
+    let message = message + " An unknown number of the last records may have no copy.";
     // While clients are away, Strait deletes nothing at their home.
     let prune = match flow.is_way_back {
         true => String::new(),
@@ -98,7 +99,7 @@ fn deleted_topics(flow: &FlowFacts) -> Option<Problem> {
     };
     let advice = format!(
         "If {topic} was deleted on purpose, {prune}keep the copy with `strait repair accept {id} topic/{topic}`. \
-         Otherwise stop its consumer groups, and restore the topic before an application creates it again."
+         Otherwise stop its producers and consumers, and restore the topic before an application creates it again."
     );
     Some(Problem::new(Code::TopicDeleted, id, "", message, NextStep::restore(advice, id, topic)))
 }
@@ -163,10 +164,15 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
         let acceptable =
             hop.topics.iter().find(|(_, topic)| topic.acceptable_stops.iter().any(|(_, stop)| stop == state));
         let step = match acceptable {
+            // The new topic's records cannot follow the old ones at their own offsets.
+            Some((topic, facts)) if state == "recreated" && facts.keeps_offsets => {
+                NextStep::restore(ways_to_equal_logs(flow, topic), &flow.id, topic)
+            }
             Some((topic, _))
                 if state != "retention_gap" && flow.recopyable_topics.iter().any(|one| one == topic) =>
             {
-                NextStep::accept(ways_to_equal_logs(flow, topic), &flow.id, topic)
+                let text = ways_to_equal_logs(flow, topic) + " To continue with logs that differ, accept the loss.";
+                NextStep::accept(text, &flow.id, topic)
             }
             Some((topic, _)) => NextStep::accept(effect_of_accepting(state), &flow.id, topic),
             None => NextStep::show(remedy(&flow.id, state, topic, *partition), &flow.id, Section::Partitions),
@@ -178,7 +184,7 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
 fn ways_to_equal_logs(FlowFacts { id, source, target, .. }: &FlowFacts, topic: &str) -> String {
     format!(
         "To give {source} the history that only {target} has, run `strait repair restore {id} {topic}`. To follow {source} instead, run \
-         `strait repair recopy {id} {topic}`, which saves that history. To continue with logs that differ, accept the loss."
+         `strait repair recopy {id} {topic}`, which saves that history."
     )
 }
 
