@@ -4,6 +4,7 @@
 //! The logs are compared by their contents, because these commands are for the cases in which no offset map can be trusted.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use strait_replicator_core::matching::{Fingerprint, Likeness, Timestamps};
 use strait_wire::batch::Record;
@@ -36,6 +37,17 @@ pub struct Surplus {
     /// Those that applications would want back. The others repeat a record of the active side, precede a newer value of their key, or
     /// were removed there by retention or on purpose.
     pub restorable: OffsetSet,
+    pub active: ActiveRecords,
+}
+
+/// What the active partition holds, apart from padding. Unless it has records of its own, a restore can use the earlier offsets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ActiveRecords {
+    #[default]
+    None,
+    /// The standby has all of them, as after half a restore.
+    Common,
+    Own,
 }
 
 impl SurplusSearch {
@@ -53,11 +65,12 @@ impl SurplusSearch {
         }
     }
 
-    /// `None` if another pass decides on the record. Headers do not count, because flows can edit them.
+    /// `None` for padding, and if another pass decides on the record. Headers do not count, because flows can edit them.
     fn mark(&self, record: &Record) -> Option<(Fingerprint, Fingerprint)> {
+        let is_padding = record.value.is_none() && record.key.as_ref().is_some_and(|key| key.is_empty());
         let content = Likeness::KeyAndValue(self.timestamps).fingerprint(record);
         let bucket = if self.is_compacted { KEY.fingerprint(record) } else { content };
-        (self.first_bucket..=self.last_bucket).contains(&bucket).then_some((bucket, content))
+        (!is_padding && (self.first_bucket..=self.last_bucket).contains(&bucket)).then_some((bucket, content))
     }
 
     fn counts_in(&self, bucket: Fingerprint) -> impl Iterator<Item = u32> {
@@ -79,8 +92,7 @@ impl SurplusSearch {
     }
 
     pub fn add_standby(&mut self, record: &Record) {
-        let is_padding = record.value.is_none() && record.key.as_ref().is_some_and(|key| key.is_empty());
-        let Some(mark @ (bucket, _)) = self.mark(record).filter(|_| !is_padding) else { return };
+        let Some(mark @ (bucket, _)) = self.mark(record) else { return };
         let offset = record.offset;
         match self.unmatched.get_mut(&mark) {
             Some(count @ 1..) => {
@@ -107,7 +119,9 @@ impl SurplusSearch {
                 self.found.restorable.insert(offset);
             }
         }
-        self.unmatched.clear();
+        let kind = |count| if count > 0 { ActiveRecords::Own } else { ActiveRecords::Common };
+        let kinds = std::mem::take(&mut self.unmatched).into_values().map(kind);
+        self.found.active = kinds.fold(self.found.active, Ord::max);
         let Some(next) = self.last_bucket.checked_add(1) else { return false };
         (self.first_bucket, self.last_bucket) = (next, Fingerprint::MAX);
         true
@@ -153,7 +167,13 @@ impl OffsetSet {
     }
 
     pub fn count(&self) -> u64 {
-        self.0.values().map(|bits| u64::from(bits.count_ones())).sum()
+        self.count_from(0)
+    }
+
+    pub fn count_from(&self, offset: i64) -> u64 {
+        let (first, bit) = Self::place_of(offset);
+        let words = self.0.range(first..).map(|(word, bits)| if *word == first { bits & !(bit - 1) } else { *bits });
+        words.map(|bits| u64::from(bits.count_ones())).sum()
     }
 }
 
@@ -171,6 +191,13 @@ impl Passing {
     pub fn on_restored(&mut self, standby: i64, active: Option<i64>) {
         if active == Some(self.next) && standby < self.read_until {
             self.next += 1;
+        }
+    }
+
+    /// These offsets of the active side have been taken by fillers or markers.
+    pub fn on_gap(&mut self, gap: &Range<i64>) {
+        if gap.start == self.next {
+            self.next = gap.end;
         }
     }
 }
@@ -199,7 +226,7 @@ mod tests {
                 break;
             }
         }
-        let Surplus { all, restorable } = search.finish(active_start);
+        let Surplus { all, restorable, .. } = search.finish(active_start);
         [all, restorable].map(|set| {
             let words = standby.split_whitespace().zip(0..).filter(|(_, offset)| set.contains(*offset));
             let (words, offsets): (Vec<_>, Vec<_>) = words.unzip();
@@ -230,6 +257,30 @@ mod tests {
                 assert_eq!(search(begun, active, standby, start), expected, "{case}, {most_in_a_pass}");
             }
         }
+    }
+
+    #[test]
+    fn only_a_record_that_the_standby_lacks_is_the_active_sides_own() {
+        for (active, expected) in
+            [("", ActiveRecords::None), ("a1", ActiveRecords::Common), ("a1 a1", ActiveRecords::Own), ("c1", ActiveRecords::Own)]
+        {
+            let mut search = SurplusSearch::new(Timestamps::Kept, false);
+            let filler = Record { offset: 0, timestamp: 0, key: Some(Bytes::new()), value: None, headers: Vec::new() };
+            log(active).chain([filler]).for_each(|record| search.add_active(&record));
+            log("a1 b1").for_each(|record| search.add_standby(&record));
+            assert!(!search.end_pass());
+            let Surplus { active: found, restorable, .. } = search.finish(0);
+            assert_eq!((found, restorable.count_from(1)), (expected, 1), "{active}");
+        }
+    }
+
+    #[test]
+    fn a_group_passes_only_the_gap_at_which_it_stands() {
+        let mut group = Passing { read_until: 0, next: 0 };
+        group.on_gap(&(0..100));
+        group.on_restored(100, Some(100));
+        group.on_gap(&(101..103));
+        assert_eq!(group.next, 100);
     }
 
     #[test]

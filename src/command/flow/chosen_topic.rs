@@ -25,13 +25,22 @@ pub(super) struct Topic {
 
 impl Topic {
     pub(super) fn choose(&self, daemon: &DaemonArguments) -> Result<ChosenTopic<'_>, Failure> {
+        self.choose_by(|flow| Ok(flow.unmoved(daemon)?.to_owned()))
+    }
+
+    /// For a command that only the flow from the clients' cluster can carry out.
+    pub(super) fn at_clients(&self, daemon: &DaemonArguments) -> Result<ChosenTopic<'_>, Failure> {
+        self.choose_by(|flow| Ok(flow.copying(daemon)?.to_owned()))
+    }
+
+    fn choose_by(&self, id: impl FnOnce(&FlowChoice) -> Result<String, Failure>) -> Result<ChosenTopic<'_>, Failure> {
         let mut flow = self.flow.clone();
         let Some(topic) = self.topic.clone().or_else(|| flow.take_other_word()) else {
             return Err(Failure::WrongInput(
                 "error: name the topic; if its name contains `--`, name the flow before it".to_owned(),
             ));
         };
-        Ok(ChosenTopic { flow: flow.unmoved(daemon)?.to_owned(), topic, change: &self.change })
+        Ok(ChosenTopic { flow: id(&flow)?, topic, change: &self.change })
     }
 }
 

@@ -21,8 +21,16 @@ const RECOPIED: Columns = Columns {
     table: &["topic", "remote_topic", "partitions", "remote_offsets", "source_offsets", "saved_records"],
 };
 const RESTORED: Columns = Columns {
-    all: &["topic", "remote_topic", "restored_records", "saved_records", "saved_topic", "rereading_groups"],
-    table: &["topic", "remote_topic", "restored_records", "saved_records", "rereading_groups"],
+    all: &[
+        "topic",
+        "remote_topic",
+        "restored_records",
+        "saved_records",
+        "saved_topic",
+        "rereading_groups",
+        "renumbered_records",
+    ],
+    table: &["topic", "restored_records", "renumbered_records", "saved_records", "rereading_groups"],
 };
 const PRUNED: Columns = Columns::few(&["topic", "remote_topic", "partitions", "remote_offsets"]);
 
@@ -37,7 +45,14 @@ impl Deletion<'_> {
     pub(super) fn restore(&self, output: Output, topics: &[String]) -> Result<(), Failure> {
         let question =
             "produce these records at the source, and then delete the remote topic and copy it again";
-        self.replace(output, ("restore", &[]), topics, question, &RESTORED)
+        self.replace(output, ("restore", &[]), topics, question, &RESTORED)?;
+        output::tell(&format!(
+            "records that had no copy yet are lost, and their number is not known; `strait status {} losses` {} the offsets at which the \
+             copy ended",
+            self.flow,
+            if self.change.is_dry() { "will then list" } else { "lists" }
+        ));
+        Ok(())
     }
 
     pub(super) fn recopy(&self, output: Output, topics: &[String], discards: bool) -> Result<(), Failure> {
@@ -69,6 +84,12 @@ impl Deletion<'_> {
         let answers = answer["topics"].as_array().map_or(&[][..], Vec::as_slice);
         for (topic, answer) in topics.iter().zip(answers) {
             Self::tell_saved(answer);
+            if let Some(count @ 1..) = answer["renumbered_records"].as_u64() {
+                output::tell(&format!(
+                    "{count} records of {topic} have new offsets, because the earlier ones were taken or are not known. Groups are \
+                     translated, but applications that store offsets elsewhere must reset them"
+                ));
+            }
             if answer["stays_paused"] == true {
                 output::tell(&format!(
                     "the topic has no copy while it is paused; run `strait flow resume {flow} --topic {topic}`"
@@ -90,10 +111,14 @@ impl Deletion<'_> {
     }
 
     pub(super) fn prune(&self, output: Output, topics: &[String]) -> Result<(), Failure> {
-        let unused = || Ok([self.unused("orphaned")?, self.unused("renamed")?].concat());
+        let mut listed: Option<Vec<String>> = None;
+        let mut unused = || match listed.clone() {
+            Some(listed) => Ok(listed),
+            None => Ok(listed.insert([self.unused("orphaned")?, self.unused("renamed")?].concat()).clone()),
+        };
         let topics = match topics {
             [] => unused()?,
-            _ => topics.iter().map(|one| matching(one, unused)).collect::<Result<Vec<_>, _>>()?.concat(),
+            _ => topics.iter().map(|one| matching(one, &mut unused)).collect::<Result<Vec<_>, _>>()?.concat(),
         };
         if topics.is_empty() {
             output::tell("no orphaned topics");

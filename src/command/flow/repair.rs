@@ -75,8 +75,8 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Give the source the history that only the topic's copy has, and then recopy the topic. The records are produced behind those that
-    /// the source has, and a deleted topic is created first.
+    /// Give the source the history that only the topic's copy has, and then recopy the topic. A deleted topic returns with its offsets and
+    /// configs. If applications have written to it since, the history follows their records.
     Restore {
         #[command(flatten)]
         of: Topic,
@@ -165,12 +165,12 @@ impl Action {
                 })
             }
             Self::Restore { of, yes } => {
-                let of = of.choose(daemon)?;
+                let of = of.at_clients(daemon)?;
                 Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }
                     .restore(output, &of.names(daemon, Some("orphaned"))?)
             }
             Self::Recopy { of, discard, yes } => {
-                let of = of.choose(daemon)?;
+                let of = of.at_clients(daemon)?;
                 Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.recopy(
                     output,
                     &of.names(daemon, None)?,

@@ -91,7 +91,7 @@ pub(crate) fn accept(flow: &str, topic: &str) -> Action {
 }
 
 pub(crate) fn restore(flow: &str, topic: &str) -> Action {
-    let effect = "Produces the history that only the remote topic has at the source, behind its records, and then recopies the topic.";
+    let effect = "Gives the source the history that only the remote topic has, and then recopies the topic. Records that had no copy yet are lost.";
     repair(flow, topic, "restore", "Restore", effect)
 }
 

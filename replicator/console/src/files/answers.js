@@ -30,9 +30,10 @@ function ofPartition(one) {
   return `${one.topic} ${one.partition}: ${number(one.from_offset)} \u2192 ${number(one.to_offset)}${copied}${skipped}`;
 }
 
-function ofRescue({ restored_records, saved_records, saved_topic, rereading_groups = [] }) {
+function ofRescue({ restored_records, renumbered_records, saved_records, saved_topic, rereading_groups = [] }) {
   return [
     restored_records > 0 && `Records that are produced at the source: ${number(restored_records)}`,
+    renumbered_records > 0 && `Those of them that get new offsets: ${number(renumbered_records)}`,
     saved_topic && `Records that are saved in ${saved_topic} at the target: ${number(saved_records)}`,
     rereading_groups.length > 0 && `Groups that read restored records again: ${rereading_groups.join(', ')}`,
   ].filter(Boolean);

@@ -54,7 +54,8 @@ async fn recopy_topic(
 
 /// Gives the source the history that only the copy of a topic has
 ///
-/// The records are produced behind those that the source has, and a deleted topic is created first. A recopy follows.
+/// A deleted topic returns with its offsets and configs. If applications have written to it since, the history follows their records. A
+/// recopy follows. Records that had no copy yet are lost.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/topics/{topic}/restore", tag = "topics", params(ChangeQuery),
     security(("token" = ["admin"])),

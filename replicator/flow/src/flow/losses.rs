@@ -8,8 +8,10 @@ use std::rc::Rc;
 use strait_replicator_core::copy::{Loss, PartitionLedger, StateName, StoredLoss};
 use strait_replicator_core::rewrite::LeftOut;
 use strait_replicator_core::topic_partition::TopicPartition;
+use tracing::{error, info};
 
 use crate::clock::unix_ms;
+use crate::configuration::Flow;
 use crate::status::{DaemonStatus, LOSS_REASONS, LedgerEntry};
 
 /// Shared by the tasks of a part.
@@ -24,6 +26,20 @@ pub(super) struct Losses {
 pub(super) fn shown(StoredLoss { name, reason, range, at_ms, .. }: StoredLoss) -> LedgerEntry {
     let (TopicPartition { topic, partition }, (first_offset, last_offset)) = (name, range);
     LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms }
+}
+
+/// Logs that a topic has a new id. Whoever has paused it is at work on it, as a restore is.
+pub(super) fn say_recreated(
+    flow: &Flow,
+    TopicPartition { topic, partition }: &TopicPartition,
+    first_offset: i64,
+) {
+    const SAID: &str = "the source topic was recreated; if the earlier one had records from first_offset on, they were never copied";
+    if flow.is_paused(topic, *partition) {
+        info!(flow = flow.id(), topic, partition, first_offset, "{SAID}");
+    } else {
+        error!(code = "topic_recreated", flow = flow.id(), topic, partition, first_offset, "{SAID}");
+    }
 }
 
 impl Losses {

@@ -49,8 +49,8 @@ pub struct Request {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestKind {
     /// Copying resumes at this offset of the source. If that was the `latest` offset, a partition that has copied further since the
-    /// request was made stays where it is.
-    Reset { offset: i64, is_latest: bool },
+    /// request was made stays where it is. A topic that `is_restored` has only padding before the offset, so nothing is lost by it.
+    Reset { offset: i64, is_latest: bool, is_restored: bool },
     /// Records of the source from the first offset to the last are not copied.
     Skip { first_offset: i64, last_offset: i64 },
     /// The records at which the partition stands are not copied.

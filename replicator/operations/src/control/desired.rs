@@ -48,6 +48,8 @@ pub(super) enum Asked {
         offset: i64,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_latest: bool,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_restored: bool,
     },
     Skip {
         first_offset: i64,
@@ -278,7 +280,9 @@ fn request(place: &str, name: &str, setting: &Setting) -> Option<(TopicPartition
     let (topic, partition) = place.rsplit_once('/')?;
     let partition = TopicPartition { topic: topic.to_owned(), partition: partition.parse().ok()? };
     let kind = match serde_json::from_str(&setting.value).ok()? {
-        Asked::Reset { offset, is_latest } => RequestKind::Reset { offset, is_latest },
+        Asked::Reset { offset, is_latest, is_restored } => {
+            RequestKind::Reset { offset, is_latest, is_restored }
+        }
         Asked::Skip { first_offset, last_offset } => RequestKind::Skip { first_offset, last_offset },
         Asked::SkipRefused => RequestKind::SkipRefused,
         Asked::AcceptLoss => RequestKind::AcceptLoss,
@@ -395,7 +399,10 @@ mod tests {
         let name = request_name("a/b", 3);
         let flows = changed("a--b", "b", &[(&name, r#"{"reset":{"offset":17}}"#), (RESTART, "1")]);
         let place = TopicPartition { topic: "a/b".to_owned(), partition: 3 };
-        let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17, is_latest: false } };
+        let expected = Request {
+            setting: name,
+            kind: RequestKind::Reset { offset: 17, is_latest: false, is_restored: false },
+        };
         assert_eq!(flows["a--b"].requests.get(&place), Some(&expected));
     }
 

@@ -130,7 +130,7 @@ impl Control {
     /// `before_copy` runs when the new remote topic is still empty, and nothing uses the old positions any more.
     pub(crate) async fn recopy<T>(
         &self,
-        PlannedRecopy { sides, deleted: planned }: &PlannedRecopy,
+        (PlannedRecopy { sides, deleted: planned }, kind): (&PlannedRecopy, Rescue),
         how: &How,
         rescue: impl Future<Output = Result<T, ControlError>>,
         before_copy: impl Future<Output = Result<(), ControlError>>,
@@ -168,7 +168,8 @@ impl Control {
             )));
         }
         if deleted.is_ok() {
-            let started = self.start_over(sides, (topic, remote), own_configs, how);
+            let started =
+                self.start_over(sides, (topic, remote), (own_configs, kind == Rescue::Restore), how);
             started.and_then(|()| before_copy).await.map_err(|error| {
                 ControlError::Unfinished(format!(
                     "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow resume {id} --topic {topic}`"
@@ -393,7 +394,7 @@ impl Control {
         &self,
         sides: &Sides,
         (topic, remote): (&str, &str),
-        own_configs: BTreeMap<String, String>,
+        (own_configs, is_restored): (BTreeMap<String, String>, bool),
         how: &How,
     ) -> Result<(), ControlError> {
         let (flow, id) = (&sides.flow, sides.flow.id());
@@ -410,7 +411,7 @@ impl Control {
         let request = |(partition, offset)| {
             (
                 request_name(&topic.name, partition),
-                how.author.setting(&Asked::Reset { offset, is_latest: false }),
+                how.author.setting(&Asked::Reset { offset, is_latest: false, is_restored }),
             )
         };
         let mut records: Vec<_> = begins.into_iter().map(request).collect();

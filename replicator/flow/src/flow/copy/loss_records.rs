@@ -1,6 +1,6 @@
 //! Entries of the ledger on their way to the log, the status and the state topic.
 
-use strait_replicator_core::copy::Loss;
+use strait_replicator_core::copy::{Loss, StateName};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::Compression;
@@ -9,6 +9,7 @@ use tracing::error;
 use super::dead_letter::{DeadLetter, DeadLetterError};
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
+use crate::flow::losses::say_recreated;
 
 /// The result of setting refused records aside.
 pub(super) struct SetAside {
@@ -83,7 +84,10 @@ impl CopyTask {
     /// Counts and logs a loss, unless it is already known, and returns its record for the state topic.
     fn ledger_entry(&self, name: &TopicPartition, loss: Loss) -> (Key, Value) {
         let (flow, Loss { reason, first_offset, last_offset }) = (self.context.flow.id(), loss);
-        if self.context.losses.record(name, reason, (first_offset, last_offset)) {
+        let is_new = self.context.losses.record(name, reason, (first_offset, last_offset));
+        if is_new && reason == StateName::Recreated {
+            say_recreated(&self.context.live.borrow().flow, name, first_offset);
+        } else if is_new {
             error!(
                 code = "data_loss",
                 %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,

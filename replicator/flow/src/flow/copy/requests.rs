@@ -2,7 +2,7 @@
 //! state topic. It is removed right behind the position that results from it, and the partition waits for that write, so a request that
 //! is repeated after a crash has the same effect.
 
-use strait_replicator_core::copy::{AcceptedStop, PartitionState};
+use strait_replicator_core::copy::{AcceptedStop, LossAction, PartitionState};
 use strait_replicator_core::state_record::Key;
 use tracing::info;
 
@@ -27,13 +27,17 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let (flow, name) = (self.context.flow.id(), &copied.assignment.name);
         let skipped = match request.kind {
-            RequestKind::Reset { offset, is_latest } => {
+            RequestKind::Reset { offset, is_latest, is_restored } => {
                 let position = copied.replicator.position().source_offset;
                 let offset =
                     if is_latest && !copied.state().is_stopped() { offset.max(position) } else { offset };
                 info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
-                self.apply_request(index, |rules| rules.reset(offset));
+                self.apply_request(index, |rules| {
+                    let mut actions = rules.reset(offset);
+                    actions.retain(|action| !is_restored || *action == LossAction::StorePosition);
+                    actions
+                });
                 self.take_over_feeds(index);
                 None
             }

@@ -16,6 +16,7 @@ use super::{PlanError, Planner, Selected};
 use crate::clock::unix_ms;
 use crate::configuration::Start;
 use crate::flow::copy_end::Resumed;
+use crate::flow::losses::say_recreated;
 
 /// A partition without a position of its own topic.
 #[derive(Clone, Copy, Debug)]
@@ -105,12 +106,7 @@ impl Planner {
             Err(stopped_at) => stopped_at,
         };
         if self.record_loss(name, Loss::new(StateName::Recreated, (stopped_at, -1))).await? {
-            error!(
-                code = "topic_recreated",
-                flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, first_offset = stopped_at,
-                "possible data loss: the source topic was recreated; any records of the old topic at or after first_offset were never \
-                 copied to the target"
-            );
+            say_recreated(&self.context.live.borrow().flow, name, stopped_at);
         }
         Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at), is_remote_empty: false }))
     }

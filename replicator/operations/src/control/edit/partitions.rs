@@ -59,7 +59,7 @@ impl Control {
                     // A position beyond the end belongs to records that the source has lost, and does have to move back.
                     let is_latest =
                         matches!(to, ResetTo::Start(Start::Latest)) && position(partition) <= Some(offset);
-                    (partition, Asked::Reset { offset, is_latest })
+                    (partition, Asked::Reset { offset, is_latest, is_restored: false })
                 });
                 resets.collect()
             }

@@ -4,6 +4,7 @@
 //! timestamps. So a move lifts these at the side that clients leave, and sets them at the side that it opens.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use strait_client::{Cluster, TopicConfigChange};
 use strait_failover::operation::Side;
@@ -19,6 +20,11 @@ use super::topic_configs::configs_at;
 use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::records::AGE_LIMITS;
+use crate::wait::Wait;
+
+/// Brokers learn of a config a moment after the controller has changed it.
+const SHOWN_WITHIN: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// It is stored at the cluster whose topics it describes, before they are changed.
 const LIFTED: &Document<Lifted> = &Document::new("lifted-age-limits");
@@ -29,7 +35,7 @@ type Lifted = BTreeMap<String, BTreeMap<String, Option<String>>>;
 /// Lifts the limits of the operation's topics. The copy does not wait for a cluster that refuses that.
 pub(super) async fn lift(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
     let alias = steps.alias(side)?;
-    match try_lifting(steps, side).await {
+    match lift_for_copies(steps, side).await {
         Ok(changes) => {
             if let Some(config) = changes.iter().flat_map(|change| change.set.keys()).min() {
                 let topics = counted(changes.len(), "topic");
@@ -45,17 +51,56 @@ pub(super) async fn lift(steps: &Steps, side: Side, findings: &mut Findings) -> 
     Ok(())
 }
 
-async fn try_lifting(steps: &Steps, side: Side) -> Result<Vec<TopicConfigChange>, NotDone> {
-    let (flow, cluster) = (steps.configured_flow()?, steps.cluster(side).await?);
+async fn lift_for_copies(steps: &Steps, side: Side) -> Result<Vec<TopicConfigChange>, NotDone> {
+    let flow = steps.configured_flow()?;
     // If a user has configured both flows, each cluster has applications of its own.
     if !steps.context.control.has_derived_flow(&flow) {
         return Ok(Vec::new());
     }
     let names: &[&str] = if flow.standby { &PRODUCER_CONFIGS } else { &AGE_LIMITS };
-    let described = cluster
-        .describe_some_topic_configs(&steps.topics_at(side).await?, names)
-        .await
-        .map_err(NotDone::not_yet)?;
+    try_lifting(steps, side, &steps.topics_at(side).await?, names).await
+}
+
+/// Lets a topic of the source take restored records with their timestamps, until [`set_after_history`].
+pub(super) async fn lift_for_history(steps: &Steps, topic: &str) -> Result<(), NotDone> {
+    let (topics, wait) = ([topic.to_owned()], Wait::every(POLL_INTERVAL).at_most(SHOWN_WITHIN));
+    let failed = |reason: &str| {
+        NotDone::lasting(format!("failed to lift the configs that would replace or refuse the history's timestamps: {reason}"))
+    };
+    while !try_lifting(steps, Side::Source, &topics, &PRODUCER_CONFIGS).await.map_err(|error| failed(&error.reason))?.is_empty() {
+        if !wait.pause().await {
+            return Err(failed("the brokers still show them"));
+        }
+    }
+    Ok(())
+}
+
+/// This also sets what an interrupted restore has lifted.
+pub(super) async fn set_after_history(steps: &Steps, topic: &str) -> Result<(), NotDone> {
+    let lifted = stored(steps, Side::Source)?;
+    if !lifted.contains_key(topic) {
+        return Ok(());
+    }
+    match set_due(steps, Side::Source, lifted, vec![topic.to_owned()]).await?.pop_first() {
+        Some((_, error)) => Err(NotDone::lasting(format!("failed to set the type of timestamps or their limits again: {error}"))),
+        None => Ok(()),
+    }
+}
+
+/// What a move would set on a copy at the flow's target.
+pub(super) fn due_at_standby(context: &FailoverContext, flow: &Flow, remote: &str) -> BTreeMap<String, Option<String>> {
+    let lifted = context.control.intact_document_at(&flow.target, &flow.pair_id(), LIFTED);
+    lifted.unwrap_or_default().remove(remote).unwrap_or_default()
+}
+
+async fn try_lifting(
+    steps: &Steps,
+    side: Side,
+    topics: &[String],
+    names: &[&str],
+) -> Result<Vec<TopicConfigChange>, NotDone> {
+    let cluster = steps.cluster(side).await?;
+    let described = cluster.describe_some_topic_configs(topics, names).await.map_err(NotDone::not_yet)?;
     let (mut lifted, mut changes) = (stored(steps, side)?, Vec::new());
     // Readiness names the topics whose configs are hidden.
     for (topic, configs) in described.into_iter().filter_map(|(topic, configs)| Some((topic, configs.ok()?)))
@@ -115,26 +160,38 @@ pub(super) async fn store_due(context: &FailoverContext, leg: &Leg) -> Result<()
 
 /// Gives the operation's topics the values that are due.
 pub(super) async fn restore(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
-    let mut lifted = stored(steps, side)?;
+    let lifted = stored(steps, side)?;
     if lifted.is_empty() {
         return Ok(());
     }
-    let changes = Vec::from_iter(steps.topics_at(side).await?.into_iter().filter_map(|topic| {
+    let refused = set_due(steps, side, lifted, steps.topics_at(side).await?).await?;
+    if let Some((topic, error)) = refused.first_key_value() {
+        findings.note_gap(format!(
+            "the type of timestamps or their limits are not set for {} at {}, such as {topic}: {error}",
+            counted(refused.len(), "topic"),
+            steps.alias(side)?
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the errors by topic. Those topics keep their entries.
+async fn set_due(
+    steps: &Steps,
+    side: Side,
+    mut lifted: Lifted,
+    topics: Vec<String>,
+) -> Result<BTreeMap<String, String>, NotDone> {
+    let changes = Vec::from_iter(topics.into_iter().filter_map(|topic| {
         let configs = lifted.remove(&topic)?;
         let delete =
             configs.iter().filter(|(_, value)| value.is_none()).map(|(name, _)| name.clone()).collect();
         let set = configs.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         Some(TopicConfigChange { topic, set, delete })
     }));
-    let (alias, refused) = (steps.alias(side)?, alter(&steps.cluster(side).await?, &changes).await?);
-    if let Some((topic, error)) = refused.first_key_value() {
-        findings.note_gap(format!(
-            "the type of timestamps or their limits are not set for {} at {alias}, such as {topic}: {error}",
-            counted(refused.len(), "topic")
-        ));
-    }
+    let refused = alter(&steps.cluster(side).await?, &changes).await?;
     lifted.extend(stored(steps, side)?.into_iter().filter(|(topic, _)| refused.contains_key(topic)));
-    store(steps, side, &lifted).await
+    store(steps, side, &lifted).await.map(|()| refused)
 }
 
 /// Returns the errors by topic.

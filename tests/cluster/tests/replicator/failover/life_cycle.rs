@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
 use anyhow::{Result, ensure};
+use rdkafka::Message;
 use rdkafka::producer::BaseRecord;
-use strait_cluster_tests::kafka::{CURRENT, OURS};
+use strait_cluster_tests::kafka::{CURRENT, OURS, Release};
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{self, Attempt, HANG};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
-use strait_cluster_tests::{binary, groups, topic};
+use strait_cluster_tests::{admin, binary, groups, reader, topic};
 
 use super::gateway::Gateway;
 use super::moves::await_records;
@@ -72,7 +73,11 @@ fn timestamp_type(site: &Site, topic: &str) -> Result<String> {
 
 /// East has ten orders, and ten payments whose transactions have left gaps between their offsets.
 fn start_east() -> Result<Site> {
-    let east = Site::start(OURS, Authorizer::Strict)?;
+    start_east_on(OURS)
+}
+
+fn start_east_on(release: Release) -> Result<Site> {
+    let east = Site::start(release, Authorizer::Strict)?;
     topic::create(&east.kafka, "orders", PARTITIONS, &["message.timestamp.type=LogAppendTime"])?;
     topic::create(&east.kafka, "payments", PARTITIONS, &[])?;
     east.admit_application(&["orders", "payments"], "billing")?;
@@ -300,4 +305,70 @@ fn a_topic_that_is_restored_while_clients_are_away_returns_with_equal_offsets() 
     let exported = run(&strait, "config export strait.toml")?;
     ensure!(exported.status.success() && exported.stderr.is_empty(), "{exported:?}");
     Ok(())
+}
+
+/// The partition, offset and timestamp of each committed record.
+fn places(site: &Site, topic: &str) -> Result<BTreeSet<(i32, i64, Option<i64>)>> {
+    let mut places = BTreeSet::new();
+    reader::every(&site.kafka, topic, |record| {
+        places.insert((record.partition(), record.offset(), record.timestamp().to_millis()));
+    })?;
+    Ok(places)
+}
+
+#[test]
+fn deleted_topics_return_with_their_offsets_timestamps_and_configs() -> Result<()> {
+    let world = World::enter();
+    for (release, keys) in [(CURRENT, "standby = true"), (OURS, "")] {
+        let (east, west) = (start_east_on(release)?, Site::start(OURS, Authorizer::Strict)?);
+        admin::configure(&east.kafka, "orders", &[("unclean.leader.election.enable", "true")])?;
+        admin::delete_records(&east.kafka, "orders", 0, 1)?;
+        admin::delete_records(&east.kafka, "orders", 1, 5)?;
+        let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+        let strait = Strait::start(world.folder(), &plan.with(keys))?;
+        await_protection(&strait)?;
+        until("the stored configs", || {
+            ensure!(west.read("__strait_state")?.iter().any(|record| record.value.contains("unclean.leader")));
+            Ok(())
+        })?;
+        let look = || {
+            let topics = ["orders", "payments"].into_iter();
+            let logs = topics.map(|name| Ok((places(&east, name)?, topic::ends(&east.kafka, name)?)));
+            let configs = admin::configs(&east.kafka, "orders")?;
+            let configs = ["message.timestamp.type", "unclean.leader.election.enable"].map(|name| configs.get(name).cloned());
+            let group = groups::committed(&east.kafka, "billing", &[("orders", 0)])?;
+            anyhow::Ok((logs.collect::<Result<Vec<_>>>()?, topic::bounds(&east.kafka, "orders")?, configs, group))
+        };
+        let (before, logged) = (look()?, strait.log().len());
+        for topic in ["orders", "payments"] {
+            admin::delete(&east.kafka, topic)?;
+        }
+        until("the alarm", || expect(&strait, "status", 0, &["nor 1 other topic", "may have no copy"]))?;
+        expect(&strait, "repair restore (orders|payments) --yes", 0, &["payments 10 0 0", "number is not known"])?;
+        let after = look()?;
+        ensure!(after == before, "{keys}: {after:?} instead of {before:?}");
+        await_protection(&strait)?;
+        let log = strait.log().split_off(logged);
+        ensure!(!log.contains("ERROR"), "{log}");
+    }
+    Ok(())
+}
+
+#[test]
+fn the_next_step_mends_a_topic_that_is_recreated_while_clients_are_away() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+    admin::delete(&west.kafka, "payments")?;
+    topic::create(&west.kafka, "payments", PARTITIONS, &[])?;
+    west.write("payments", "b", 2, false)?;
+    until("the step", || expect(&strait, "status -o json", 0, &["\"strait repair restore west--east payments\""]))?;
+    expect(&strait, "repair restore payments --yes", 0, &["10 records of payments have new offsets"])?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to east --yes", 0, &["result: passed"])?;
+    ensure!(east.values("payments")?.len() == 12);
+    ensure_equal(&east, &west)
 }

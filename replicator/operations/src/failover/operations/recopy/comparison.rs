@@ -1,7 +1,7 @@
 //! Reads both logs of each partition of a topic. `strait-failover` has the rule.
 
 use strait_client::{ListOffsetsAt, Topic};
-use strait_failover::surplus::{Surplus, SurplusSearch};
+use strait_failover::surplus::{ActiveRecords, Surplus, SurplusSearch};
 use strait_replicator_core::matching::Timestamps;
 use strait_replicator_flow::configuration::Isolation;
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -126,13 +126,15 @@ async fn compare(
         })
         .await?;
         if !search.end_pass() {
-            return Ok(Partition {
-                standby,
-                standby_end,
-                active_end,
-                active_start,
-                surplus: search.finish(active_start),
-            });
+            break;
         }
     }
+    let mut surplus = search.finish(active_start);
+    // The records of an open transaction have not been read.
+    if let Some(active) = &active
+        && active.offset(ListOffsetsAt::Latest).await.map_err(NotDone::not_yet)? != active_end
+    {
+        surplus.active = ActiveRecords::Own;
+    }
+    Ok(Partition { standby, standby_end, active_end, active_start, surplus })
 }

@@ -3,8 +3,16 @@
 
 // Which records only the standby has.
 mod comparison;
+// The offsets between restored records.
+mod gaps;
+// The restored records of one partition.
+mod history;
 // The offsets that groups have in the copy that was replaced.
 mod old_offsets;
+// The offsets that the copies had at the active side.
+mod origins;
+// The configs that only the active side has.
+pub(super) mod own_configs;
 // Producing the standby's records at the active side.
 mod restore;
 
@@ -29,7 +37,7 @@ use crate::permissions::needs::{Need, Operation};
 use crate::permissions::require;
 use crate::traces::SAVED;
 use comparison::Comparison;
-use restore::Restore;
+use restore::{Restore, Restored};
 
 /// A remote topic that is deleted, and what becomes of the records that only it has.
 #[derive(Debug, Serialize, ToSchema)]
@@ -38,6 +46,8 @@ pub struct Recopied {
     deleted: DeletedTopic,
     /// The records that only the remote topic has, and that are produced at the source.
     restored_records: u64,
+    /// Those of them that get another offset than they had at the source, or whose earlier offset is not known.
+    renumbered_records: u64,
     /// Its other records that the source lacks. Null if they are discarded without being counted.
     saved_records: Option<u64>,
     /// The topic at the target that has those. Null if there are none.
@@ -46,6 +56,12 @@ pub struct Recopied {
     rereading_groups: Vec<String>,
     /// The topic was paused before, so its new copy waits until somebody resumes it.
     stays_paused: bool,
+}
+
+impl Recopied {
+    fn take_in(&mut self, Restored { in_place, rereading_groups }: Restored) {
+        (self.renumbered_records, self.rereading_groups) = (self.restored_records.saturating_sub(in_place), rereading_groups);
+    }
 }
 
 impl FailoverOperations {
@@ -78,7 +94,7 @@ impl FailoverOperations {
             self.check_replaceable(&flow, Some(topic), saves).await.map(|()| rescued)
         };
         let before_copy = Box::pin(old_offsets::delete(&planned));
-        control.recopy(&planned, how, rescued, before_copy, &was_changed).await
+        control.recopy((&planned, rescue), how, rescued, before_copy, &was_changed).await
     }
 
     pub(super) async fn rescue(
@@ -90,6 +106,7 @@ impl FailoverOperations {
         let mut recopied = Recopied {
             deleted: deleted.clone(),
             restored_records: 0,
+            renumbered_records: 0,
             saved_records: None,
             saved_topic: None,
             rereading_groups: Vec::new(),
@@ -115,12 +132,12 @@ impl FailoverOperations {
             compared.partitions.iter().map(|one| part(one).count()).sum::<u64>()
         };
         let restore = match rescue {
-            Rescue::Restore => Some(Restore::plan(&steps, &leg, &compared).await?),
+            Rescue::Restore => Some(Box::pin(Restore::plan(&steps, &leg, &compared)).await?),
             _ => None,
         };
         if let Some(restore) = &restore {
             recopied.restored_records = count(|one| &one.surplus.restorable);
-            recopied.rereading_groups = restore.rereading_groups();
+            recopied.take_in(restore.expected());
         }
         let saved_records = count(|one| &one.surplus.all) - recopied.restored_records;
         recopied.saved_records = Some(saved_records);
@@ -129,7 +146,7 @@ impl FailoverOperations {
             return Ok(recopied);
         }
         if let Some(restore) = restore {
-            recopied.rereading_groups = restore.perform(sides, was_changed).await.map_err(failed)?;
+            recopied.take_in(Box::pin(restore.perform(sides, was_changed)).await.map_err(failed)?);
         }
         if let Some(name) = &recopied.saved_topic {
             save(&steps, &leg, &compared, name, rescue).await.map_err(unsaved)?;

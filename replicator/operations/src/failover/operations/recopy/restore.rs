@@ -7,23 +7,26 @@ use std::time::Duration;
 use strait_client::NewTopic;
 use strait_failover::group_round::{Commits, Reader};
 use strait_failover::operation::Side;
-use strait_failover::surplus::Passing;
+use strait_failover::surplus::{ActiveRecords, Passing};
 use strait_replicator_core::rewrite::SchemaParts;
 use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, ShorterRetention, remote_replicas};
 use strait_replicator_flow::create_topic::create_topic;
 use strait_replicator_flow::flow::IDLE_STATES;
 use strait_replicator_flow::partition_reader::PartitionReader;
-use strait_wire::batch::Record;
 use strait_wire::error_code::ErrorCode;
 
 use super::super::group_commit::{commit, commit_each};
 use super::super::groups::list_with_states;
 use super::super::outcome::NotDone;
-use super::super::producer::{await_topic, produce_noting};
+use super::super::producer::await_topic;
+use super::super::producer_configs;
 use super::super::progress::Leg;
 use super::super::steps::Steps;
 use super::super::topic_configs::configs_at;
 use super::comparison::{Comparison, Partition, has_records_from};
+use super::history::{History, Written};
+use super::origins::Origins;
+use super::own_configs;
 use crate::control::{ControlError, Sides};
 use crate::wait::Wait;
 
@@ -31,12 +34,21 @@ const COMMIT_INTERVAL: Duration = Duration::from_millis(200);
 const COMMIT_LIMIT: Duration = Duration::from_secs(5);
 const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 
+/// What comes of a restore.
+pub(super) struct Restored {
+    /// The records that have their earlier offsets again.
+    pub(super) in_place: u64,
+    /// The groups that read restored records again.
+    pub(super) rereading_groups: Vec<String>,
+}
+
 /// A restore that is allowed.
 pub(super) struct Restore<'a> {
     steps: &'a Steps,
     leg: &'a Leg,
     compared: &'a Comparison,
-    /// By partition: the groups that have read restored records and everything that the active side has, each with its commit's metadata.
+    histories: Vec<History<'a>>,
+    /// By partition: the groups that have read everything that the active side has, each with its commit's metadata.
     passing: BTreeMap<i32, Vec<(String, Passing, String)>>,
     /// The groups that have read restored records, but have yet to read others that precede them.
     rereading: BTreeSet<String>,
@@ -55,6 +67,7 @@ impl<'a> Restore<'a> {
             steps,
             leg,
             compared,
+            histories: Vec::new(),
             passing: BTreeMap::new(),
             rereading: BTreeSet::new(),
             beginnings: Commits::new(),
@@ -65,8 +78,24 @@ impl<'a> Restore<'a> {
         })
     }
 
-    pub(super) fn rereading_groups(&self) -> Vec<String> {
-        self.rereading.iter().cloned().collect()
+    pub(super) fn expected(&self) -> Restored {
+        let in_place = self.histories.iter().map(History::planned_in_place).sum();
+        Restored { in_place, rereading_groups: self.rereading.iter().cloned().collect() }
+    }
+
+    /// A partition without records may still get its end offset back.
+    async fn plan_histories(&mut self) -> Result<(), NotDone> {
+        let Comparison { topic, partitions, active_partitions, .. } = self.compared;
+        let numbers = partitions.iter().map(|one| one.standby.partition);
+        for (one, origins) in partitions.iter().zip(Origins::of(self.steps, self.leg, (topic, numbers)).await?) {
+            let history = History::plan(one, origins).await?;
+            let exists = one.standby.partition < *active_partitions || *active_partitions == 0;
+            let is_empty = exists && one.surplus.active == ActiveRecords::None;
+            if one.surplus.restorable.first().is_some() || history.is_in_place() && is_empty {
+                self.histories.push(history);
+            }
+        }
+        Ok(())
     }
 
     /// The partitions that have records to restore, each with the offset of the first.
@@ -130,6 +159,7 @@ impl<'a> Restore<'a> {
                 remote.name
             )));
         }
+        self.plan_histories().await?;
         let mut moving = self.steps.readers_of(Side::Target, [remote.name.clone()].into(), None).await?;
         moving.retain(|group| group.left_behind.is_none() && !group.has_members);
         let ids = moving.iter().map(|group| group.id.clone()).collect();
@@ -149,7 +179,7 @@ impl<'a> Restore<'a> {
             {
                 let beginning = match at_active.get(id).and_then(|group| group.offsets.get(&here)) {
                     None => offsets.contains_key(&there).then_some(*active_start),
-                    Some(offset) => (offset > active_end).then_some(*active_end),
+                    Some(offset) => Some(*offset.min(active_end).max(active_start)).filter(|within| within != offset),
                 };
                 if let Some(offset) = beginning {
                     let metadata = metadata.get(&there).cloned().unwrap_or_default();
@@ -157,8 +187,9 @@ impl<'a> Restore<'a> {
                 }
             }
         }
-        for (one, first) in self.partitions() {
-            let partition = one.standby.partition;
+        for history in &self.histories {
+            let one = history.of;
+            let (partition, first) = (one.standby.partition, one.surplus.restorable.first().unwrap_or(i64::MAX));
             if *is_compacted && self.is_behind(partition, one.active_end).await? {
                 return Ok(Some(format!(
                     "it is compacted and gets new records at {source}, which older values could replace; stop its producers first"
@@ -166,17 +197,17 @@ impl<'a> Restore<'a> {
             }
             let (here, there) = ((topic.clone(), partition), (remote.name.clone(), partition));
             for Reader { id, offsets, metadata, .. } in &moving {
-                let Some(&read_until) = offsets.get(&there).filter(|offset| **offset > first) else {
-                    continue;
-                };
-                if with_members.contains(id) {
+                // A group that has read none of the history must pass the padding before it, because that is deleted.
+                let Some(&read_until) = offsets.get(&there) else { continue };
+                let committed = at_active.get(id).and_then(|group| group.offsets.get(&here));
+                if read_until > first && with_members.contains(id) {
                     return Ok(Some(format!(
                         "the group {id} has members at {source}, which would read its history again; stop them first"
                     )));
-                }
-                let committed = at_active.get(id).and_then(|group| group.offsets.get(&here));
-                if self.is_behind(partition, committed.copied().unwrap_or(0)).await? {
-                    self.rereading.insert(id.clone());
+                } else if read_until <= first && (with_members.contains(id) || !history.is_in_place()) {
+                    continue;
+                } else if self.is_behind(partition, committed.copied().unwrap_or(0)).await? {
+                    self.rereading.extend((read_until > first).then(|| id.clone()));
                     continue;
                 }
                 let own = at_active.get(id).and_then(|group| group.metadata.get(&here));
@@ -188,19 +219,11 @@ impl<'a> Restore<'a> {
         Ok(None)
     }
 
-    /// Returns the groups that will read restored records again.
-    pub(super) async fn perform(
-        mut self,
-        sides: &Sides,
-        was_changed: &AtomicBool,
-    ) -> Result<Vec<String>, NotDone> {
-        let (Comparison { topic, active_partitions, is_compacted, .. }, leg) = (self.compared, self.leg);
+    pub(super) async fn perform(mut self, sides: &Sides, was_changed: &AtomicBool) -> Result<Restored, NotDone> {
+        let (Comparison { topic, remote, active_partitions, .. }, leg) = (self.compared, self.leg);
         let source = &leg.flow.source;
         if *active_partitions == 0 {
-            self.create_topic(
-                sides.configs_set_on(&self.compared.remote.name).await.map_err(NotDone::lasting)?,
-            )
-            .await?;
+            self.create_topic(own_configs::of_deleted(&self.steps.context, sides, (topic, &remote.name)).await?).await?;
             was_changed.store(true, Ordering::Relaxed);
             await_topic(&leg.source, source, topic).await?;
             // The defaults of the new topic are known only now.
@@ -217,58 +240,62 @@ impl<'a> Restore<'a> {
                 return Err(error);
             }
         }
-        for (Partition { standby, standby_end, active_end, surplus, .. }, first) in self.partitions() {
-            let place = (topic.clone(), standby.partition);
-            let mut groups = self.passing.remove(&standby.partition).unwrap_or_default();
-            // It falls behind as soon as another producer writes.
-            let (mut alone, mut last) = (Passing { read_until: i64::MAX, next: *active_end }, None);
-            let restorable = |record: Record| {
-                was_changed.store(true, Ordering::Relaxed);
-                Ok(surplus.restorable.contains(record.offset).then_some(record))
-            };
-            let note = |standby, active| {
+        producer_configs::lift_for_history(self.steps, topic).await?;
+        let mut in_place = Ok(0);
+        for history in std::mem::take(&mut self.histories) {
+            let Ok(before) = in_place else { break };
+            in_place = self.produce(history, was_changed).await.map(|records| before + records);
+        }
+        // After a failure too, because applications may be using the topic.
+        let set_again = producer_configs::set_after_history(self.steps, topic).await;
+        let in_place = in_place?;
+        set_again.map(|()| Restored { in_place, ..self.expected() })
+    }
+
+    /// Returns the number of records that have got their earlier offsets.
+    async fn produce(&mut self, history: History<'_>, was_changed: &AtomicBool) -> Result<u64, NotDone> {
+        let (Partition { standby, active_end, .. }, leg) = (history.of, self.leg);
+        let place = (self.compared.topic.clone(), standby.partition);
+        let mut groups = self.passing.remove(&standby.partition).unwrap_or_default();
+        // It falls behind as soon as another producer writes.
+        let (mut alone, mut last) = (Passing { read_until: i64::MAX, next: *active_end }, None);
+        let note = |written| match written {
+            Written::Gap(gap) => {
+                alone.on_gap(&gap);
+                groups.iter_mut().for_each(|(_, group, _)| group.on_gap(&gap));
+            }
+            Written::Record { standby, active } => {
                 last = active;
                 alone.on_restored(standby, active);
                 for (id, group, _) in &mut groups {
-                    if standby < group.read_until
-                        && active != Some(group.next)
-                        && !self.rereading.contains(id)
-                    {
+                    if standby < group.read_until && active != Some(group.next) && !self.rereading.contains(id) {
                         self.rereading.insert(id.clone());
                     }
                     group.on_restored(standby, active);
                 }
-            };
-            let produced = produce_noting(
-                self.steps,
-                (standby, first..*standby_end),
-                (source, &place),
-                restorable,
-                note,
-            )
-            .await;
-            // After a failure too, so that the next attempt finds the groups at the end of the log.
-            let moved = groups.into_iter().filter(|(_, group, _)| group.next > *active_end);
-            let commits = Commits::from_iter(
-                moved.map(|(id, group, metadata)| (id, [(place.clone(), (group.next, metadata))].into())),
-            );
-            let refused = commit_each(&leg.source, source, &commits).await;
-            produced?;
-            self.rereading.extend(refused.map_or_else(
-                |_| Vec::from_iter(commits.into_keys()),
-                |refused| refused.into_keys().collect(),
-            ));
-            if *is_compacted && last >= Some(alone.next) {
-                return Err(NotDone::lasting(format!(
-                    "a producer has written to {topic}-{} meanwhile, so restored values may have replaced its own; stop it, and check the keys from offset {} on",
-                    standby.partition, alone.next
-                )));
             }
+        };
+        let produced = history.produce((self.steps, leg, &place), was_changed, note).await;
+        // After a failure too, so that the next attempt finds the groups at the end of the log.
+        let moved = groups.into_iter().filter(|(_, group, _)| group.next > *active_end);
+        let commits = Commits::from_iter(
+            moved.map(|(id, group, metadata)| (id, [(place.clone(), (group.next, metadata))].into())),
+        );
+        let refused = commit_each(&leg.source, &leg.flow.source, &commits).await;
+        let in_place = produced?;
+        self.rereading.extend(
+            refused.map_or_else(|_| Vec::from_iter(commits.into_keys()), |refused| refused.into_keys().collect()),
+        );
+        if self.compared.is_compacted && last >= Some(alone.next) {
+            return Err(NotDone::lasting(format!(
+                "a producer has written to {}-{} meanwhile, so restored values may have replaced its own; stop it, and check the keys from offset {} on",
+                place.0, place.1, alone.next
+            )));
         }
-        Ok(self.rereading_groups())
+        Ok(in_place)
     }
 
-    /// It gets the partitions of its copy, and the configs that are set there.
+    /// It gets the partitions of its copy.
     async fn create_topic(&self, configs: BTreeMap<String, String>) -> Result<(), NotDone> {
         let (Comparison { topic, remote, .. }, Leg { flow, source, .. }) = (self.compared, self.leg);
         let replicas =
