@@ -17,9 +17,9 @@ use strait_replicator_flow::status::{
     ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject, TopicState,
 };
 use strait_replicator_operations::control::Control;
-use strait_replicator_operations::failover::Failover;
 use strait_replicator_operations::failover::operations::{ActiveSide, OperationError};
 use strait_replicator_operations::failover::verification::ListedLoss;
+use strait_replicator_operations::failover::{Failover, first_copies};
 
 /// Answers for REST, the metrics and the console.
 #[derive(Clone)]
@@ -127,6 +127,9 @@ impl HealthSource {
         (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.runs_elsewhere);
         (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
         facts.topics = topics(flow, status, rpo);
+        for name in first_copies(&self.control, status) {
+            facts.topics.entry(name).and_modify(|topic| topic.is_first_copy = true);
+        }
         facts.drill_until_ms = self.failover.drills.isolated_until_ms(&status.id);
         facts.rate_limit_bytes = Some(flow.rate_limit_at(unix_ms())).filter(|limit| *limit > 0);
         (facts.bytes_per_second, facts.records_per_second) =
@@ -313,9 +316,6 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
             ..TopicFacts::default()
         });
         partitions.iter().for_each(|one| add_partition(topic, one));
-        let firsts = || partitions.iter().map(|one| one.is_first_copy);
-        topic.is_first_copy =
-            firsts().all(|first| first.is_some()) && firsts().any(|first| first == Some(true));
     }
     topics
 }

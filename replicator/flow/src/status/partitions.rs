@@ -77,9 +77,12 @@ pub struct PartitionStatus {
     /// The `delete.retention.ms` of a compacted topic, and where this daemon has begun to copy the partition.
     #[serde(skip)]
     pub compacted: Option<(i64, Began)>,
-    /// Whether it is still copying the backlog with which it began. `None` unless this daemon has begun with an empty remote partition.
+    /// This daemon has begun it with an empty remote partition.
     #[serde(skip)]
-    pub is_first_copy: Option<bool>,
+    pub has_begun_empty: bool,
+    /// Whether it has copied the backlog with which this daemon began. `None` unless this daemon copies it.
+    #[serde(skip)]
+    pub has_come_near: Option<bool>,
     /// A policy has stopped it at a loss, and it continues if somebody accepts that loss.
     #[serde(skip)]
     pub awaits_acceptance: bool,
@@ -116,7 +119,8 @@ impl PartitionStatus {
             compared_at_ms: None,
             map: None,
             compacted: None,
-            is_first_copy: None,
+            has_begun_empty: false,
+            has_come_near: None,
             awaits_acceptance: false,
         }
     }

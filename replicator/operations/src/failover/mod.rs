@@ -21,6 +21,8 @@ pub mod operations;
 mod pair;
 // The producer ids of flows.
 mod producers;
+// The topics that are copied for the first time.
+mod first_copies;
 // The gateway of a pair.
 mod gateway;
 // Readiness of each flow, all the time.
@@ -42,6 +44,7 @@ use tokio::sync::watch;
 
 pub use context::FailoverContext;
 use drills::Drills;
+pub use first_copies::first_copies;
 pub use gateway::{GatewayInstance, GatewayStatus};
 use history::Histories;
 pub use hooks::{Hook, HookEvent};

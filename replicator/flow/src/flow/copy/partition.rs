@@ -350,7 +350,8 @@ impl CopiedPartition {
         status.target_offset = Some(self.replicator.position().target_offset);
         status.map = Some(self.replicator.map().outline(self.replicator.position().target_offset));
         status.compacted = self.assignment.delete_retention_ms.map(|retention_ms| (retention_ms, self.began));
-        status.is_first_copy = (self.began.cause == Beginning::Afresh).then_some(!self.caught_up.was_near);
+        status.has_begun_empty = self.began.cause == Beginning::Afresh;
+        status.has_come_near = Some(self.caught_up.was_near);
         status.awaits_acceptance = AcceptedStop::of(&self.replicator).is_some();
         if let PartitionState::BlockedByTransaction { since_ms, .. } = state {
             let hidden_records = (self.source.high_watermark - self.source.end).max(0);

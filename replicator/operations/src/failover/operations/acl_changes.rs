@@ -242,7 +242,8 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
     // A topic whose configs Strait may not read must not keep the ACLs from being stored.
     let (configs, acls) =
         tokio::join!(producer_configs::store_due(context, leg), store_changes(operations, leg, record));
-    acls.and(configs).and(super::recopy::own_configs::store(context, leg).await)
+    let first_copies = crate::failover::first_copies::store(context, &id).await.map_err(NotDone::not_yet);
+    acls.and(configs).and(first_copies).and(super::recopy::own_configs::store(context, leg).await)
 }
 
 async fn store_changes(

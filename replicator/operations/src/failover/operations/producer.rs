@@ -3,7 +3,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use strait_client::{Cluster, Delivery, ListOffsetsAt, Producer, ProducerConfig, ProducerError, ProducerRecord};
+use strait_client::{
+    Cluster, Delivery, ListOffsetsAt, Producer, ProducerConfig, ProducerError, ProducerRecord,
+};
 use strait_failover::Place;
 use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
 use strait_wire::batch::Record;
@@ -26,7 +28,8 @@ pub(super) async fn produce(
     to: (&str, &Place),
     mut convert: impl FnMut(Record) -> Result<Option<Record>, NotDone>,
 ) -> Result<u64, NotDone> {
-    let (mut producer, mut fetches, mut produced) = (Reproducer::new(steps, to)?, Fetches::of(reader, offsets).await?, 0);
+    let (mut producer, mut fetches, mut produced) =
+        (Reproducer::new(steps, to)?, Fetches::of(reader, offsets).await?, 0);
     while let Some(records) = fetches.next().await? {
         for record in records {
             if let Some(record) = convert(record)? {
@@ -88,18 +91,27 @@ impl Reproducer {
     pub(super) fn new(steps: &Steps, (alias, place): (&str, &Place)) -> Result<Self, NotDone> {
         let configuration = steps.context.control.configuration();
         let cluster = configuration.clusters.get(alias);
-        let cluster = cluster.ok_or_else(|| NotDone::lasting(format!("cluster {alias} is not configured")))?;
+        let cluster =
+            cluster.ok_or_else(|| NotDone::lasting(format!("cluster {alias} is not configured")))?;
         // A restore waits for its records before each gap.
-        let config = ProducerConfig { max_request_size: MOST_REQUEST_BYTES, linger_ms: 0, ..ProducerConfig::default() };
+        let config = ProducerConfig {
+            max_request_size: MOST_REQUEST_BYTES,
+            linger_ms: 0,
+            ..ProducerConfig::default()
+        };
         let producer = Producer::new(cluster.client_config(), config).map_err(NotDone::lasting)?;
         Ok(Self { producer, alias: alias.to_owned(), place: place.clone(), deliveries: Vec::new() })
     }
 
-    pub(super) async fn send(&mut self, Record { offset, timestamp, key, value, headers }: Record) -> Result<(), NotDone> {
+    pub(super) async fn send(
+        &mut self,
+        Record { offset, timestamp, key, value, headers }: Record,
+    ) -> Result<(), NotDone> {
         // A producer may have sent no timestamp.
         let (topic, partition, timestamp_ms) =
             (self.place.0.clone(), Some(self.place.1), Some(timestamp).filter(|ms| *ms >= 0));
-        let sent = self.producer.send(ProducerRecord { topic, partition, timestamp_ms, key, value, headers }).await;
+        let sent =
+            self.producer.send(ProducerRecord { topic, partition, timestamp_ms, key, value, headers }).await;
         self.deliveries.push((offset, sent.map_err(|error| self.refused(&error))?));
         Ok(())
     }

@@ -65,9 +65,15 @@ async fn lift_for_copies(steps: &Steps, side: Side) -> Result<Vec<TopicConfigCha
 pub(super) async fn lift_for_history(steps: &Steps, topic: &str) -> Result<(), NotDone> {
     let (topics, wait) = ([topic.to_owned()], Wait::every(POLL_INTERVAL).at_most(SHOWN_WITHIN));
     let failed = |reason: &str| {
-        NotDone::lasting(format!("failed to lift the configs that would replace or refuse the history's timestamps: {reason}"))
+        NotDone::lasting(format!(
+            "failed to lift the configs that would replace or refuse the history's timestamps: {reason}"
+        ))
     };
-    while !try_lifting(steps, Side::Source, &topics, &PRODUCER_CONFIGS).await.map_err(|error| failed(&error.reason))?.is_empty() {
+    while !try_lifting(steps, Side::Source, &topics, &PRODUCER_CONFIGS)
+        .await
+        .map_err(|error| failed(&error.reason))?
+        .is_empty()
+    {
         if !wait.pause().await {
             return Err(failed("the brokers still show them"));
         }
@@ -82,13 +88,19 @@ pub(super) async fn set_after_history(steps: &Steps, topic: &str) -> Result<(), 
         return Ok(());
     }
     match set_due(steps, Side::Source, lifted, vec![topic.to_owned()]).await?.pop_first() {
-        Some((_, error)) => Err(NotDone::lasting(format!("failed to set the type of timestamps or their limits again: {error}"))),
+        Some((_, error)) => Err(NotDone::lasting(format!(
+            "failed to set the type of timestamps or their limits again: {error}"
+        ))),
         None => Ok(()),
     }
 }
 
 /// What a move would set on a copy at the flow's target.
-pub(super) fn due_at_standby(context: &FailoverContext, flow: &Flow, remote: &str) -> BTreeMap<String, Option<String>> {
+pub(super) fn due_at_standby(
+    context: &FailoverContext,
+    flow: &Flow,
+    remote: &str,
+) -> BTreeMap<String, Option<String>> {
     let lifted = context.control.intact_document_at(&flow.target, &flow.pair_id(), LIFTED);
     lifted.unwrap_or_default().remove(remote).unwrap_or_default()
 }

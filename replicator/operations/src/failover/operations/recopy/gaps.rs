@@ -52,11 +52,17 @@ impl<'a> Gaps<'a> {
         let (alias, names) = (&leg.flow.source, ["cleanup.policy", "compression.type"]);
         let configs = configs_at((&leg.source, alias), std::slice::from_ref(&place.0), &names).await?;
         let [policy, codec] = names.map(|name| {
-            configs.values().flatten().find(|entry| entry.name == name).and_then(|entry| entry.value.as_deref())
+            configs
+                .values()
+                .flatten()
+                .find(|entry| entry.name == name)
+                .and_then(|entry| entry.value.as_deref())
         });
         let may_delete = policy.is_none_or(|policy| policy.contains("delete"));
-        let rules = offset_rules(&leg.flow, Arc::new(Abilities::ALL), may_delete, codec.and_then(stored_codec));
-        let allocated = leg.source.init_producer_id().await.map_err(|error| NotDone::at_cluster(alias, &error))?;
+        let rules =
+            offset_rules(&leg.flow, Arc::new(Abilities::ALL), may_delete, codec.and_then(stored_codec));
+        let allocated =
+            leg.source.init_producer_id().await.map_err(|error| NotDone::at_cluster(alias, &error))?;
         let identity = Identity { producer_id: allocated.producer_id, producer_epoch: 0 };
         // This waits for the leader of a new partition.
         let active = PartitionReader::new(leg.source.clone(), place.0.clone(), place.1);
@@ -93,11 +99,17 @@ impl<'a> Gaps<'a> {
             Ok(()) => Ok(true),
             Err(Unfilled::Overtaken) => Ok(false),
             // Such a flow has never needed the permissions, and its applications cannot rely on offsets.
-            Err(Unfilled::Refused(code)) if code.is_authorization() && !flow.keeps_offsets(topic) => Ok(false),
+            Err(Unfilled::Refused(code)) if code.is_authorization() && !flow.keeps_offsets(topic) => {
+                Ok(false)
+            }
             Err(Unfilled::Refused(code)) => Err(NotDone::lasting(format!(
                 "{} answers {code} to the fillers, markers or DeleteRecords that give {topic}-{partition} its offsets{}",
                 flow.source,
-                if code.is_authorization() { "; grant Delete on the topic, and Alter on the cluster" } else { "" }
+                if code.is_authorization() {
+                    "; grant Delete on the topic, and Alter on the cluster"
+                } else {
+                    ""
+                }
             ))),
             Err(Unfilled::Failed(error)) => Err(error),
         }
@@ -121,17 +133,26 @@ impl<'a> Gaps<'a> {
     }
 
     /// Takes what is written out of the `gap`.
-    async fn write_fillers(&mut self, gap: &mut Range<i64>, may_delete: bool, timestamp: i64) -> Result<(), Unfilled> {
+    async fn write_fillers(
+        &mut self,
+        gap: &mut Range<i64>,
+        may_delete: bool,
+        timestamp: i64,
+    ) -> Result<(), Unfilled> {
         let rules = SameOffsetRules { may_delete, ..self.rules.clone() };
         while let missing @ 1.. = gap.end - gap.start {
             let batch = rules.padding_batch(missing.min(self.most_fillers), missing, timestamp);
             let batch = batch.map_err(NotDone::lasting)?;
-            let (Identity { producer_id, producer_epoch }, records) = (self.identity, batch.header().next_offset());
+            let (Identity { producer_id, producer_epoch }, records) =
+                (self.identity, batch.header().next_offset());
             let stamped = batch.with_producer(producer_id, producer_epoch, self.sequence.value());
-            let round = Round { batch: Some(Outgoing { batch: stamped, size: batch.size(), records }), ..NOTHING };
+            let round =
+                Round { batch: Some(Outgoing { batch: stamped, size: batch.size(), records }), ..NOTHING };
             match self.send(round, gap.start + records).await {
                 Ok(()) => (gap.start, self.sequence) = (gap.start + records, self.sequence.advance(records)),
-                Err(Unfilled::Refused(ErrorCode::MESSAGE_TOO_LARGE)) if records > 1 => self.most_fillers = records / 2,
+                Err(Unfilled::Refused(ErrorCode::MESSAGE_TOO_LARGE)) if records > 1 => {
+                    self.most_fillers = records / 2
+                }
                 Err(other) => return Err(other),
             }
         }
@@ -159,7 +180,9 @@ impl<'a> Gaps<'a> {
         match outcomes.first() {
             Some(RoundOutcome::Ended { log_end }) if *log_end == expected_end => Ok(()),
             Some(RoundOutcome::Ended { .. }) => Err(Unfilled::Overtaken),
-            Some(RoundOutcome::Refused(code) | RoundOutcome::BatchRefused(code)) => Err(Unfilled::Refused(*code)),
+            Some(RoundOutcome::Refused(code) | RoundOutcome::BatchRefused(code)) => {
+                Err(Unfilled::Refused(*code))
+            }
             Some(RoundOutcome::Unknown) | None => Err(failed(&"its leader did not answer").into()),
         }
     }

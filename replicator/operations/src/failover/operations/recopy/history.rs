@@ -17,7 +17,10 @@ use super::origins::Origins;
 /// What the active partition has got.
 pub(super) enum Written {
     /// The record at this offset of the standby has got that offset, if the broker has told it.
-    Record { standby: i64, active: Option<i64> },
+    Record {
+        standby: i64,
+        active: Option<i64>,
+    },
     Gap(Range<i64>),
 }
 
@@ -58,22 +61,27 @@ impl<'a> History<'a> {
     ) -> Result<u64, NotDone> {
         let Partition { standby, standby_end, active_start, active_end, surplus, .. } = self.of;
         let mut producer = Reproducer::new(steps, (&leg.flow.source, place))?;
-        let mut fetches = Fetches::of(standby, surplus.restorable.first().unwrap_or(*standby_end)..*standby_end).await?;
+        let mut fetches =
+            Fetches::of(standby, surplus.restorable.first().unwrap_or(*standby_end)..*standby_end).await?;
         let mut gaps = Gaps::of(leg, place.clone()).await?;
         let (mut next, mut has_records) = (*active_end, surplus.active != ActiveRecords::None);
         // An interrupted restore may have left a complete padding that is not deleted yet.
-        let has_gap = |next: i64, until: i64, has_records: bool| until > next || !has_records && until > *active_start;
+        let has_gap =
+            |next: i64, until: i64, has_records: bool| until > next || !has_records && until > *active_start;
         // The offset at which each record in flight is expected, and whether that is known to be its earlier one.
         let mut expected = Vec::new();
         while let Some(mut records) = fetches.next().await? {
             records.retain(|record| surplus.restorable.contains(record.offset));
-            let origins = self.origins.of_copies(&Vec::from_iter(records.iter().map(|record| record.offset))).await?;
+            let origins =
+                self.origins.of_copies(&Vec::from_iter(records.iter().map(|record| record.offset))).await?;
             for (record, origin) in records.into_iter().zip(origins) {
                 was_changed.store(true, Ordering::Relaxed);
-                if let Some(origin) = origin.filter(|origin| self.is_in_place && has_gap(next, *origin, has_records)) {
+                if let Some(origin) =
+                    origin.filter(|origin| self.is_in_place && has_gap(next, *origin, has_records))
+                {
                     self.settle(&mut producer, &mut expected, &mut note).await?;
-                    self.is_in_place =
-                        self.is_in_place && gaps.fill(next..origin, has_records, Some(record.timestamp)).await?;
+                    self.is_in_place = self.is_in_place
+                        && gaps.fill(next..origin, has_records, Some(record.timestamp)).await?;
                     if self.is_in_place {
                         note(Written::Gap(std::mem::replace(&mut next, origin)..origin));
                     }
@@ -85,7 +93,11 @@ impl<'a> History<'a> {
             self.settle(&mut producer, &mut expected, &mut note).await?;
         }
         producer.close().await;
-        if let Some(end) = self.origins.of_end(*standby_end).filter(|end| self.is_in_place && has_gap(next, *end, has_records)) {
+        if let Some(end) = self
+            .origins
+            .of_end(*standby_end)
+            .filter(|end| self.is_in_place && has_gap(next, *end, has_records))
+        {
             was_changed.store(true, Ordering::Relaxed);
             if gaps.fill(next..end, has_records, None).await? {
                 note(Written::Gap(next..end));

@@ -60,7 +60,8 @@ pub struct Recopied {
 
 impl Recopied {
     fn take_in(&mut self, Restored { in_place, rereading_groups }: Restored) {
-        (self.renumbered_records, self.rereading_groups) = (self.restored_records.saturating_sub(in_place), rereading_groups);
+        (self.renumbered_records, self.rereading_groups) =
+            (self.restored_records.saturating_sub(in_place), rereading_groups);
     }
 }
 

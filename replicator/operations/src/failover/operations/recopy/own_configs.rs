@@ -16,13 +16,16 @@ const OWN_CONFIGS: &Document<BTreeMap<String, BTreeMap<String, String>>> = &Docu
 /// Stores what the flow has found in its last comparison. The topics that are gone, or are being restored, keep their entries.
 pub(in super::super) async fn store(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
     let (id, control) = (leg.flow.id(), &context.control);
-    let Some(compared) = context.status.summary(&id).map(|status| status.configs).filter(|one| one.at_ms > 0) else {
+    let Some(compared) = context.status.summary(&id).map(|status| status.configs).filter(|one| one.at_ms > 0)
+    else {
         return Ok(());
     };
-    let (before, at_target) = (control.intact_document(&id, OWN_CONFIGS).unwrap_or_default(), leg.target.metadata().await);
+    let (before, at_target) =
+        (control.intact_document(&id, OWN_CONFIGS).unwrap_or_default(), leg.target.metadata().await);
     // This list is newer than the comparison, so a topic that is in it had not been deleted then.
     let at_source = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
-    let is_current = |topic: &String| at_source.topics.contains_key(topic) && !leg.flow.paused_topics.contains(topic);
+    let is_current =
+        |topic: &String| at_source.topics.contains_key(topic) && !leg.flow.paused_topics.contains(topic);
     let mut all = before.clone();
     all.retain(|topic, _| !is_current(topic) && at_target.topics.contains_key(&leg.remote_topic(topic)));
     for row in compared.configs.iter().filter(|row| is_current(&row.topic)) {

@@ -87,7 +87,9 @@ impl<'a> Restore<'a> {
     async fn plan_histories(&mut self) -> Result<(), NotDone> {
         let Comparison { topic, partitions, active_partitions, .. } = self.compared;
         let numbers = partitions.iter().map(|one| one.standby.partition);
-        for (one, origins) in partitions.iter().zip(Origins::of(self.steps, self.leg, (topic, numbers)).await?) {
+        for (one, origins) in
+            partitions.iter().zip(Origins::of(self.steps, self.leg, (topic, numbers)).await?)
+        {
             let history = History::plan(one, origins).await?;
             let exists = one.standby.partition < *active_partitions || *active_partitions == 0;
             let is_empty = exists && one.surplus.active == ActiveRecords::None;
@@ -179,7 +181,9 @@ impl<'a> Restore<'a> {
             {
                 let beginning = match at_active.get(id).and_then(|group| group.offsets.get(&here)) {
                     None => offsets.contains_key(&there).then_some(*active_start),
-                    Some(offset) => Some(*offset.min(active_end).max(active_start)).filter(|within| within != offset),
+                    Some(offset) => {
+                        Some(*offset.min(active_end).max(active_start)).filter(|within| within != offset)
+                    }
                 };
                 if let Some(offset) = beginning {
                     let metadata = metadata.get(&there).cloned().unwrap_or_default();
@@ -189,7 +193,8 @@ impl<'a> Restore<'a> {
         }
         for history in &self.histories {
             let one = history.of;
-            let (partition, first) = (one.standby.partition, one.surplus.restorable.first().unwrap_or(i64::MAX));
+            let (partition, first) =
+                (one.standby.partition, one.surplus.restorable.first().unwrap_or(i64::MAX));
             if *is_compacted && self.is_behind(partition, one.active_end).await? {
                 return Ok(Some(format!(
                     "it is compacted and gets new records at {source}, which older values could replace; stop its producers first"
@@ -219,11 +224,18 @@ impl<'a> Restore<'a> {
         Ok(None)
     }
 
-    pub(super) async fn perform(mut self, sides: &Sides, was_changed: &AtomicBool) -> Result<Restored, NotDone> {
+    pub(super) async fn perform(
+        mut self,
+        sides: &Sides,
+        was_changed: &AtomicBool,
+    ) -> Result<Restored, NotDone> {
         let (Comparison { topic, remote, active_partitions, .. }, leg) = (self.compared, self.leg);
         let source = &leg.flow.source;
         if *active_partitions == 0 {
-            self.create_topic(own_configs::of_deleted(&self.steps.context, sides, (topic, &remote.name)).await?).await?;
+            self.create_topic(
+                own_configs::of_deleted(&self.steps.context, sides, (topic, &remote.name)).await?,
+            )
+            .await?;
             was_changed.store(true, Ordering::Relaxed);
             await_topic(&leg.source, source, topic).await?;
             // The defaults of the new topic are known only now.
@@ -268,7 +280,10 @@ impl<'a> Restore<'a> {
                 last = active;
                 alone.on_restored(standby, active);
                 for (id, group, _) in &mut groups {
-                    if standby < group.read_until && active != Some(group.next) && !self.rereading.contains(id) {
+                    if standby < group.read_until
+                        && active != Some(group.next)
+                        && !self.rereading.contains(id)
+                    {
                         self.rereading.insert(id.clone());
                     }
                     group.on_restored(standby, active);
@@ -284,7 +299,10 @@ impl<'a> Restore<'a> {
         let refused = commit_each(&leg.source, &leg.flow.source, &commits).await;
         let in_place = produced?;
         self.rereading.extend(
-            refused.map_or_else(|_| Vec::from_iter(commits.into_keys()), |refused| refused.into_keys().collect()),
+            refused.map_or_else(
+                |_| Vec::from_iter(commits.into_keys()),
+                |refused| refused.into_keys().collect(),
+            ),
         );
         if self.compared.is_compacted && last >= Some(alone.next) {
             return Err(NotDone::lasting(format!(
