@@ -173,6 +173,7 @@ fn hostile() -> FlowDetails<'static> {
             is_open: true,
             skipped_by: Some((text(), text())),
             saved_in: Some(text()),
+            is_still_there: Some(true),
             at_ms: NOW_MS,
         }],
         events: vec![

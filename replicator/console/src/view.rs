@@ -417,6 +417,8 @@ pub struct Loss<'a> {
     pub skipped_by: Option<(String, String)>,
     /// The topic of the target in which a move has saved these records.
     pub saved_in: Option<String>,
+    /// Whether unsent records are still in that topic, or else in the source's log. `None` if the cluster has not answered.
+    pub is_still_there: Option<bool>,
 }
 
 /// What happened to a flow.

@@ -38,6 +38,7 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::AuditLog;
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::operations::Whereabouts;
 use strait_replicator_operations::failover::verification::ListedLoss;
 use strait_replicator_operations::worker::WorkerRegistry;
 
@@ -173,13 +174,20 @@ impl Console {
     ) -> (StatusCode, String) {
         let content = match page {
             Some(page) => {
-                // Rendering must not wait for a cluster, so the workers are read first.
+                // Rendering must not wait for a cluster, so the workers and the unsent records are looked for first.
                 let workers = match page {
                     Page::Workers => Some(workers::list(&self.daemon.status, &self.daemon.workers).await),
                     _ => None,
                 };
+                let unsent = match page {
+                    Page::Flow { flow, section: Section::Losses } => {
+                        self.daemon.failover.operations.whereabouts_of_unsent(flow).await
+                    }
+                    _ => Whereabouts::default(),
+                };
                 let (console, page) = (self.clone(), page.clone());
-                let render = move || console.content(&page, workers, &asked(query), &console.session(caller));
+                let render =
+                    move || console.content(&page, workers, &unsent, &asked(query), &console.session(caller));
                 self.daemon.blocking.run(render).await
             }
             None => Err("such page".to_owned()),
@@ -199,6 +207,7 @@ impl Console {
         &self,
         page: &Page,
         workers: Option<(Vec<Worker>, Vec<String>)>,
+        unsent: &Whereabouts,
         query: &strait_console::Query,
         session: &Session,
     ) -> Result<String, String> {
@@ -230,7 +239,8 @@ impl Console {
             Page::Flow { flow, section } => {
                 let status = find(flow)?;
                 let losses = if *section == Section::Losses { self.losses(status) } else { Vec::new() };
-                let details = self.section(status, &flows, *section, &losses);
+                let mut details = self.section(status, &flows, *section, &losses);
+                reports::locate_unsent(&self.daemon.failover, status, unsent, &mut details.losses);
                 Ok(strait_console::flow(&details, *section, query, session))
             }
             Page::Topic { flow, topic } => {
@@ -325,7 +335,6 @@ impl Console {
                 for loss in &mut details.losses {
                     loss.skipped_by = calls.who_skipped(&status.id, loss);
                 }
-                reports::name_saved(failover, status, &mut details.losses);
             }
             Section::Configs => details.configs = views::configs(status, &is_own),
             Section::Acls => details.acls = views::acls(status),

@@ -55,10 +55,8 @@ fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Html; 5] {
         html! {
             (badge(loss.reason))
             @if loss.is_open { p class="note" { "Nobody has accepted it yet." } }
-            @if let Some(topic) = &loss.saved_in {
-                p class="note" { "A failover left these records unsent. They are saved in " (name(topic)) " at " (name(details.flow.target)) "." }
-            } @else if loss.reason == "unsent" {
-                p class="note" { "A failover left these records unsent. They are still in the log at " (name(details.flow.source)) "." }
+            @if loss.reason == "unsent" || loss.saved_in.is_some() {
+                p class="note" { "A failover left these records unsent. " (name(&whereabouts(loss, details.flow.source, details.flow.target))) }
             }
             @match &loss.skipped_by {
                 Some((caller, reason)) => p class="note" { "Skipped by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
@@ -70,6 +68,22 @@ fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Html; 5] {
         cell(number.as_deref().unwrap_or(UNKNOWN)),
         time(loss.at_ms, details.now_ms),
     ]
+}
+
+fn whereabouts(loss: &Loss<'_>, source: &str, target: &str) -> String {
+    match (&loss.saved_in, loss.is_still_there) {
+        (Some(topic), Some(_)) => format!("They are saved in {topic} at {target}."),
+        (Some(topic), None) => format!(
+            "They were saved in {topic}, but {target} does not answer whether it still has that topic."
+        ),
+        (None, Some(true)) => format!("The log at {source} still has these offsets."),
+        (None, Some(false)) => {
+            format!("They have no saved copy, and {source} has deleted some or all of them.")
+        }
+        (None, None) => {
+            format!("They have no saved copy, and {source} does not answer whether it still has them.")
+        }
+    }
 }
 
 fn offsets(loss: &Loss<'_>) -> String {

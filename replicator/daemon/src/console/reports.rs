@@ -11,6 +11,7 @@ use strait_replicator_core::copy::UNSENT;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::operations::Whereabouts;
 
 use super::history::HOUR_MS;
 
@@ -52,8 +53,32 @@ pub(super) fn abort(failover: &Failover, flow: &FlowStatus) -> Option<Abort> {
     })
 }
 
-/// Only the reports know whether the records that a failover has left unsent are saved.
-pub(super) fn name_saved(failover: &Failover, flow: &FlowStatus, losses: &mut [Loss<'_>]) {
+/// Says where the records are that a failover has left unsent.
+pub(super) fn locate_unsent(
+    failover: &Failover,
+    flow: &FlowStatus,
+    found: &Whereabouts,
+    losses: &mut [Loss<'_>],
+) {
+    if losses.iter().all(|loss| loss.reason != UNSENT) {
+        return;
+    }
+    name_saved(failover, flow, losses);
+    for loss in losses.iter_mut().filter(|loss| loss.reason == UNSENT) {
+        loss.saved_in.take_if(|topic| found.saved_topics.as_ref().is_some_and(|all| !all.contains(topic)));
+        loss.is_still_there = match &loss.saved_in {
+            Some(_) => found.saved_topics.as_ref().map(|_| true),
+            None => found.log_starts.as_ref().map(|starts| {
+                starts
+                    .get(&(loss.topic.to_owned(), loss.partition))
+                    .is_some_and(|start| *start <= loss.first_offset)
+            }),
+        };
+    }
+}
+
+/// Only the reports know which ranges were saved.
+fn name_saved(failover: &Failover, flow: &FlowStatus, losses: &mut [Loss<'_>]) {
     let reports = failover.operations.reports(&flow.id).into_iter().flatten();
     for report in reports.filter(|report| report.operation.flow == flow.id) {
         let Operation { kind, state, options, .. } = &report.operation;

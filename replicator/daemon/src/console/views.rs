@@ -85,6 +85,7 @@ pub(super) fn loss(entry: &LedgerEntry, is_open: bool) -> Loss<'_> {
         is_open,
         skipped_by: None,
         saved_in: None,
+        is_still_there: None,
     }
 }
 

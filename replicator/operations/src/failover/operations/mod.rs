@@ -156,6 +156,8 @@ mod topic_configs;
 mod translation;
 // Counting unsent records.
 mod unsent;
+// Where they are now.
+mod whereabouts;
 
 // Who may write.
 mod writes;
@@ -188,6 +190,7 @@ pub use request::{Asked, OperationError};
 pub use retirement::Retirement;
 pub(super) use seating::members;
 use source_growth::SourceGrowth;
+pub use whereabouts::Whereabouts;
 
 /// Between looks at the operations of other daemons.
 const INTERVAL: Duration = Duration::from_millis(250);
