@@ -44,6 +44,9 @@ pub(crate) fn document(
         add_pair(&mut export, histories, pair);
     }
     export.events.sort_by_key(|event| event.at_ms);
+    if export.period_ms.start == 0 {
+        export.begin_with_first_entry();
+    }
     for (are_changes, since_ms) in [true, false].into_iter().zip(audit.kept_since_ms()) {
         let since_ms = since_ms.filter(|since_ms| *since_ms > export.period_ms.start);
         export.lacks.extend(since_ms.map(|before_ms| Lack::Calls { are_changes, before_ms }));
@@ -101,12 +104,15 @@ fn event(Entry { kind, title, result, started_at_ms, facts, .. }: Entry) -> Even
 /// Another version of Strait may have written the entry, so any field may be missing.
 fn call(entry: &Value) -> Call {
     let text = |field: &str| printable(entry[field].as_str().unwrap_or_default());
-    let answer = match entry["status"].as_u64() {
-        Some(status @ 400..500) => format!("refused ({status})"),
-        Some(status @ 500..) => format!("failed ({status})"),
-        Some(_) if entry["dry_run"] == true => "dry run".to_owned(),
-        Some(_) => "accepted".to_owned(),
-        None => "not known".to_owned(),
+    let refusal = match entry["status"].as_u64() {
+        Some(status @ 400..500) => Some(format!("refused ({status})")),
+        Some(status @ 500..) => Some(format!("failed ({status})")),
+        Some(_) => None,
+        None => Some("not known".to_owned()),
+    };
+    let answer = match entry["dry_run"] == true {
+        true => refusal.map_or_else(|| "dry run".to_owned(), |refusal| format!("dry run, {refusal}")),
+        false => refusal.unwrap_or_else(|| "accepted".to_owned()),
     };
     let changes = Vec::<AuditedChange>::deserialize(&entry["changes"]).unwrap_or_default();
     let changes = changes.into_iter().map(|AuditedChange { flow, key, from, to }| {
@@ -120,5 +126,22 @@ fn call(entry: &Value) -> Call {
         request: format!("{} {}", text("method"), text("path")),
         answer,
         facts: reason.into_iter().chain(changes).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dry_run_is_never_taken_for_an_attempt() {
+        for (status, dry_run, answer) in [
+            (200, false, "accepted"),
+            (200, true, "dry run"),
+            (409, false, "refused (409)"),
+            (409, true, "dry run, refused (409)"),
+        ] {
+            assert_eq!(call(&serde_json::json!({ "status": status, "dry_run": dry_run })).answer, answer);
+        }
     }
 }

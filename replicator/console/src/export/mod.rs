@@ -124,6 +124,16 @@ impl Lack {
 }
 
 impl Export {
+    /// Leaves out the time before all that the file shows.
+    pub fn begin_with_first_entry(&mut self) {
+        let times =
+            self.events.iter().map(|event| event.at_ms).chain(self.calls.iter().map(|call| call.at_ms));
+        let first =
+            times.chain(self.pairs.iter().filter_map(|pair| pair.first_measured_ms(&self.period_ms))).min();
+        self.period_ms.start =
+            first.unwrap_or(i64::MAX).min(self.period_ms.end - 1).max(self.period_ms.start);
+    }
+
     /// The whole file.
     pub fn document(&self) -> String {
         let (from, until) = (dated(self.period_ms.start), dated(self.period_ms.end));

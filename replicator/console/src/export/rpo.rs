@@ -61,6 +61,10 @@ impl PairRpo {
         stretches
     }
 
+    pub(super) fn first_measured_ms(&self, period_ms: &Range<i64>) -> Option<i64> {
+        Some(self.stretches(&minutes_of(period_ms), |hour| hour.measured).first()?.start * MINUTE_MS)
+    }
+
     /// Of the hours that these minutes touch.
     fn worst_ms(&self, minutes: &Range<i64>) -> i64 {
         let hours = self.hours.range(minutes.start.div_euclid(60)..=(minutes.end - 1).div_euclid(60));

@@ -48,6 +48,13 @@ fn a_year_has_a_bar_for_each_day_and_lists_an_outage_across_two_hours_once() {
 }
 
 #[test]
+fn the_whole_history_begins_with_its_first_entry() {
+    let mut export = export(0..200, pair([(2, Hour { measured: 0b110, ..Hour::default() })]));
+    export.begin_with_first_entry();
+    assert_eq!(export.period_ms.start, 121 * MINUTE_MS);
+}
+
+#[test]
 fn texts_stay_text() {
     let text = || "<script>\u{202e}".to_owned();
     let facts = vec![(text(), text())];

@@ -160,7 +160,8 @@ fn a_converted_flow_outlives_its_source_and_leaves_nothing_behind() -> Result<()
         0,
         &["created the standby flow west--north", "east is retired"],
     )?;
-    ensure!(std::fs::read_to_string(earlier.with_extension("2.html"))?.contains("passed"));
+    let history = std::fs::read_to_string(earlier.with_extension("2.html"))?;
+    ensure!(history.contains("passed") && !history.contains("1970-"), "{history}");
     ensure!(std::fs::read_to_string(earlier)? == "an earlier export");
     ensure!(east.is_closed("orders")?, "a retired cluster takes writes");
     west.write("orders", "c", 2, false)?;
@@ -321,30 +322,44 @@ fn deleted_topics_return_with_their_offsets_timestamps_and_configs() -> Result<(
     let world = World::enter();
     for (release, keys) in [(CURRENT, "standby = true"), (OURS, "")] {
         let (east, west) = (start_east_on(release)?, Site::start(OURS, Authorizer::Strict)?);
-        admin::configure(&east.kafka, "orders", &[("unclean.leader.election.enable", "true")])?;
+        let uncopied =
+            [("message.timestamp.type", "LogAppendTime"), ("unclean.leader.election.enable", "true")];
+        admin::configure(&east.kafka, "orders", &uncopied)?;
         admin::delete_records(&east.kafka, "orders", 0, 1)?;
         admin::delete_records(&east.kafka, "orders", 1, 5)?;
         let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
         let strait = Strait::start(world.folder(), &plan.with(keys))?;
         await_protection(&strait)?;
         until("the stored configs", || {
-            ensure!(west.read("__strait_state")?.iter().any(|record| record.value.contains("unclean.leader")));
+            ensure!(
+                west.read("__strait_state")?.iter().any(|record| record.value.contains("unclean.leader"))
+            );
             Ok(())
         })?;
         let look = || {
             let topics = ["orders", "payments"].into_iter();
             let logs = topics.map(|name| Ok((places(&east, name)?, topic::ends(&east.kafka, name)?)));
             let configs = admin::configs(&east.kafka, "orders")?;
-            let configs = ["message.timestamp.type", "unclean.leader.election.enable"].map(|name| configs.get(name).cloned());
+            let configs = uncopied.map(|(name, _)| configs.get(name).cloned());
             let group = groups::committed(&east.kafka, "billing", &[("orders", 0)])?;
-            anyhow::Ok((logs.collect::<Result<Vec<_>>>()?, topic::bounds(&east.kafka, "orders")?, configs, group))
+            anyhow::Ok((
+                logs.collect::<Result<Vec<_>>>()?,
+                topic::bounds(&east.kafka, "orders")?,
+                configs,
+                group,
+            ))
         };
         let (before, logged) = (look()?, strait.log().len());
         for topic in ["orders", "payments"] {
             admin::delete(&east.kafka, topic)?;
         }
         until("the alarm", || expect(&strait, "status", 0, &["nor 1 other topic", "may have no copy"]))?;
-        expect(&strait, "repair restore (orders|payments) --yes", 0, &["payments 10 0 0", "number is not known"])?;
+        expect(
+            &strait,
+            "repair restore (orders|payments) --yes",
+            0,
+            &["payments 10 0 0", "number is not known"],
+        )?;
         let after = look()?;
         ensure!(after == before, "{keys}: {after:?} instead of {before:?}");
         await_protection(&strait)?;
@@ -365,7 +380,9 @@ fn the_next_step_mends_a_topic_that_is_recreated_while_clients_are_away() -> Res
     admin::delete(&west.kafka, "payments")?;
     topic::create(&west.kafka, "payments", PARTITIONS, &[])?;
     west.write("payments", "b", 2, false)?;
-    until("the step", || expect(&strait, "status -o json", 0, &["\"strait repair restore west--east payments\""]))?;
+    until("the step", || {
+        expect(&strait, "status -o json", 0, &["\"strait repair restore west--east payments\""])
+    })?;
     expect(&strait, "repair restore payments --yes", 0, &["10 records of payments have new offsets"])?;
     await_protection(&strait)?;
     expect(&strait, "move --to east --yes", 0, &["result: passed"])?;
