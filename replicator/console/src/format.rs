@@ -1,8 +1,7 @@
 //! Numbers, sizes, durations and times as people read them.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use maud::{Html, html};
+use strait_health::timestamp;
 
 /// What is shown where nothing is known.
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -110,14 +109,6 @@ pub(crate) fn prose(text: &str) -> Html {
             (name(text))
         }
     }
-}
-
-/// `2026-12-24T12:31:05Z`.
-fn timestamp(at_ms: i64) -> String {
-    let since = Duration::from_millis(u64::try_from(at_ms).unwrap_or(0));
-    // Later times than that format has no digits for.
-    let since = since.min(Duration::from_secs(253_402_300_799));
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + since).to_string()
 }
 
 /// The time of day in UTC, with its date unless it is today's.

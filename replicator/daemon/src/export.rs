@@ -6,7 +6,8 @@ use std::ops::Range;
 use serde::Deserialize;
 use serde_json::Value;
 use strait_console::export::{Call, Event, EventKind, Export, Hour, Lack, PairRpo};
-use strait_failover::report::{Entry, EntryKind, Outcome, RpoDay, printable};
+use strait_failover::flow_id;
+use strait_failover::report::{Entry, EntryKind, RpoDay, printable};
 use strait_http::AuditedChange;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_operations::control::AuditLog;
@@ -16,13 +17,13 @@ use strait_replicator_operations::failover::history::Histories;
 pub(crate) type Pair = [String; 2];
 
 pub(crate) fn pair_of(flow: &str) -> Option<Pair> {
-    let (source, target) = flow.split_once("--")?;
+    let (source, target) = flow_id::clusters(flow)?;
     Some([source.min(target).to_owned(), source.max(target).to_owned()])
 }
 
 /// The ids of the flows in both directions, each with the alias of its target.
 pub(crate) fn directions([one, other]: &Pair) -> [(String, &String); 2] {
-    [(format!("{one}--{other}"), other), (format!("{other}--{one}"), one)]
+    [(flow_id::of(one, other), other), (flow_id::of(other, one), one)]
 }
 
 /// `calls` are the entries of the audit log that belong to these pairs and this period.
@@ -93,12 +94,7 @@ fn event_kind(kind: EntryKind) -> EventKind {
 }
 
 fn event(Entry { kind, title, result, started_at_ms, facts, .. }: Entry) -> Event {
-    let result = match result {
-        Outcome::Passed => "passed",
-        Outcome::Incomplete => "incomplete",
-        Outcome::Failed => "failed",
-    };
-    Event { kind: event_kind(kind), at_ms: started_at_ms, title, result, facts }
+    Event { kind: event_kind(kind), at_ms: started_at_ms, title, result: result.as_str(), facts }
 }
 
 /// Another version of Strait may have written the entry, so any field may be missing.

@@ -48,6 +48,7 @@ pub mod config {
         Cluster, Configuration, Flow, Gateway, KEYS, Key, Kind, Metrics, Problem, Start, TopicPatterns,
         TopicSettings, USABLE,
     };
+    pub use strait_replicator_flow::topic_names::has_only_name_characters;
     pub use strait_replicator_operations::control::Reload;
 }
 

@@ -24,6 +24,8 @@ pub mod move_choice;
 pub mod turn;
 // What else keeps it from beginning.
 pub mod admission;
+// The ids of flows.
+pub mod flow_id;
 // Whether an address leads to the source.
 pub mod identity;
 // What the status says about a flow whose clients have left.

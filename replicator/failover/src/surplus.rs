@@ -172,7 +172,8 @@ impl OffsetSet {
 
     pub fn count_from(&self, offset: i64) -> u64 {
         let (first, bit) = Self::place_of(offset);
-        let words = self.0.range(first..).map(|(word, bits)| if *word == first { bits & !(bit - 1) } else { *bits });
+        let words =
+            self.0.range(first..).map(|(word, bits)| if *word == first { bits & !(bit - 1) } else { *bits });
         words.map(|bits| u64::from(bits.count_ones())).sum()
     }
 }
@@ -261,11 +262,15 @@ mod tests {
 
     #[test]
     fn only_a_record_that_the_standby_lacks_is_the_active_sides_own() {
-        for (active, expected) in
-            [("", ActiveRecords::None), ("a1", ActiveRecords::Common), ("a1 a1", ActiveRecords::Own), ("c1", ActiveRecords::Own)]
-        {
+        for (active, expected) in [
+            ("", ActiveRecords::None),
+            ("a1", ActiveRecords::Common),
+            ("a1 a1", ActiveRecords::Own),
+            ("c1", ActiveRecords::Own),
+        ] {
             let mut search = SurplusSearch::new(Timestamps::Kept, false);
-            let filler = Record { offset: 0, timestamp: 0, key: Some(Bytes::new()), value: None, headers: Vec::new() };
+            let filler =
+                Record { offset: 0, timestamp: 0, key: Some(Bytes::new()), value: None, headers: Vec::new() };
             log(active).chain([filler]).for_each(|record| search.add_active(&record));
             log("a1 b1").for_each(|record| search.add_standby(&record));
             assert!(!search.end_pass());

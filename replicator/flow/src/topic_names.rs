@@ -24,3 +24,8 @@ pub const KNOWN: [TopicNames; 2] = [CURRENT, WITHOUT_UNDERSCORES];
 pub fn is_own_topic(topic: &str) -> bool {
     topic.starts_with("__strait_")
 }
+
+/// Whether a text has only the characters that Kafka allows in a topic's name.
+pub fn has_only_name_characters(text: &str) -> bool {
+    text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+}

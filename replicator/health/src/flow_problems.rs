@@ -171,7 +171,8 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
             Some((topic, _))
                 if state != "retention_gap" && flow.recopyable_topics.iter().any(|one| one == topic) =>
             {
-                let text = ways_to_equal_logs(flow, topic) + " To continue with logs that differ, accept the loss.";
+                let text =
+                    ways_to_equal_logs(flow, topic) + " To continue with logs that differ, accept the loss.";
                 NextStep::accept(text, &flow.id, topic)
             }
             Some((topic, _)) => NextStep::accept(effect_of_accepting(state), &flow.id, topic),

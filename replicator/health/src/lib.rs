@@ -37,4 +37,5 @@ pub use moves::SPLIT_BRAIN_MS;
 pub use operation::RunningOperation;
 pub use problem::{Code, Problem, Severity};
 pub use step::{Action, NextStep, Section};
+pub use text::time as timestamp;
 pub use workers::ShardFacts;

@@ -19,7 +19,8 @@ pub(crate) fn duration(seconds: f64) -> String {
     format!("{} {name}", (seconds / unit).ceil())
 }
 
-pub(crate) fn time(at_ms: i64) -> String {
+/// Such as `2026-12-24T12:31:05Z`.
+pub fn time(at_ms: i64) -> String {
     let since = Duration::from_secs((at_ms / 1_000).clamp(0, LAST_SECOND).unsigned_abs());
     humantime::format_rfc3339_seconds(UNIX_EPOCH + since).to_string()
 }

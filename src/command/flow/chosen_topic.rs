@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
-use strait_replicator::config::TopicPatterns;
+use strait_replicator::config::{TopicPatterns, has_only_name_characters};
 
 use super::choice::FlowChoice;
 use super::effect::wait_topic;
@@ -33,7 +33,10 @@ impl Topic {
         self.choose_by(|flow| Ok(flow.copying(daemon)?.to_owned()))
     }
 
-    fn choose_by(&self, id: impl FnOnce(&FlowChoice) -> Result<String, Failure>) -> Result<ChosenTopic<'_>, Failure> {
+    fn choose_by(
+        &self,
+        id: impl FnOnce(&FlowChoice) -> Result<String, Failure>,
+    ) -> Result<ChosenTopic<'_>, Failure> {
         let mut flow = self.flow.clone();
         let Some(topic) = self.topic.clone().or_else(|| flow.take_other_word()) else {
             return Err(Failure::WrongInput(
@@ -70,7 +73,7 @@ pub(super) fn matching(
     word: &str,
     known: impl FnOnce() -> Result<Vec<String>, Failure>,
 ) -> Result<Vec<String>, Failure> {
-    if word.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)) {
+    if has_only_name_characters(word) {
         return Ok(vec![word.to_owned()]);
     }
     let pattern = TopicPatterns::try_from(vec![word.to_owned()])

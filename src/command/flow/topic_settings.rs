@@ -42,9 +42,7 @@ pub(super) fn with_changes(
     topic: &str,
     changes: Map<String, Value>,
 ) -> Result<Vec<Value>, String> {
-    if topic.is_empty()
-        || !topic.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
-    {
+    if topic.is_empty() || !strait_replicator::config::has_only_name_characters(topic) {
         return Err(format!("--topic {topic}: expected the name of one topic"));
     }
     let pattern = json!([topic.replace('.', r"\.")]);

@@ -1,7 +1,5 @@
 //! The daemon's version and the rows of its clusters and flows. Nothing here decides what needs attention.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use serde_json::{Value, json};
 
 use crate::Failure;
@@ -27,10 +25,6 @@ pub(super) const FLOWS: Columns = Columns {
 };
 
 const ERRORS: Columns = Columns::few(&["flow", "subject", "at_ms", "error"]);
-
-fn time(ms: u64) -> String {
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
-}
 
 /// The version, and all details as `-o json` prints them.
 pub(super) fn read(daemon: &DaemonArguments, flows: &[Flow]) -> Result<(Version, Value), Failure> {
@@ -80,7 +74,11 @@ pub(super) fn text(version: &Version, details: &Value, flows: &[Flow]) -> String
             .map(|one| vec![json!(flow.id), json!(one.subject), json!(one.at_ms), json!(one.error)])
     }));
     let mut parts = vec![
-        format!("Strait {}, running since {}\n", printable(&version.version), time(version.started_at_ms)),
+        format!(
+            "Strait {}, running since {}\n",
+            printable(&version.version),
+            strait_health::timestamp(version.started_at_ms.cast_signed())
+        ),
         preview(&CLUSTERS, &rows_of(details, "clusters", &CLUSTERS)),
         preview(&FLOWS, &rows_of(details, "flows", &FLOWS)),
     ];

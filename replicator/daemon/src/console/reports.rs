@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use strait_console::view::{self, Abort, Event, EventKind, Loss, Progress, ReportStep};
 use strait_failover::aside::SAVED;
+use strait_failover::flow_id;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side, StepRecord, Unsent};
 use strait_failover::reconcile::planned_steps;
 use strait_failover::report::{Drill, DrillStep, Outcome, Report};
@@ -42,7 +43,7 @@ fn destination(flow: &FlowStatus, operation: &Operation) -> String {
 pub(super) fn abort(failover: &Failover, flow: &FlowStatus) -> Option<Abort> {
     let operation =
         failover.operations.latest(&flow.id).filter(|latest| latest.state == OperationState::Aborted)?;
-    let opposite = failover.operations.latest(&format!("{}--{}", flow.target, flow.source));
+    let opposite = failover.operations.latest(&flow_id::of(&flow.target, &flow.source));
     let is_newest = opposite.is_none_or(|opposite| opposite.started_at_ms < operation.started_at_ms);
     Some(Abort {
         at_ms: operation.ended_at_ms.filter(|at_ms| is_newest && *at_ms > unix_ms() - HOUR_MS)?,
@@ -171,9 +172,7 @@ fn operation(operation: &Operation) -> view::Report {
 fn result(report: &Report) -> &'static str {
     match report.result {
         _ if report.operation.state != OperationState::Done => report.operation.state.as_str(),
-        Outcome::Passed => "passed",
-        Outcome::Incomplete => "incomplete",
-        Outcome::Failed => "failed",
+        result => result.as_str(),
     }
 }
 

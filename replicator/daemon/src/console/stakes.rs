@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
+use strait_failover::flow_id;
 use strait_http::Problem;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::clock::unix_ms;
@@ -56,7 +57,7 @@ pub(super) async fn of_move(
     // A way back has no status until it has been derived.
     let mut ends = flows.iter().flat_map(|flow| [(&flow.source, &flow.target), (&flow.target, &flow.source)]);
     let (source, target) = ends
-        .find(|(source, target)| id == format!("{source}--{target}"))
+        .find(|(source, target)| id == flow_id::of(source, target))
         .ok_or_else(|| Problem::not_found("flow", &id))?;
     let (from, to) = if back { (target, source) } else { (source, target) };
     let health = console.daemon.health.judge(&flows);
@@ -69,9 +70,9 @@ pub(super) async fn of_move(
     let groups = leaving.map(|flow| {
         flow.groups.statuses().filter(|one| one.state != GroupState::NotCopied).map(group).collect()
     });
-    let (control, outbound) = (&console.daemon.health.control, format!("{from}--{to}"));
+    let (control, outbound) = (&console.daemon.health.control, flow_id::of(from, to));
     let (settings, resting) =
-        (control.flow(&outbound).map(|known| known.flow), control.wanted(&format!("{to}--{from}")));
+        (control.flow(&outbound).map(|known| known.flow), control.wanted(&flow_id::of(to, from)));
     let is_own = own_topics(settings.as_ref());
     let partitions = flows.iter().filter(|flow| flow.id == outbound).flat_map(|flow| &flow.partitions);
     Ok(Json(Stakes {

@@ -102,7 +102,7 @@ impl From<&Verification> for Entry {
 }
 
 fn clusters(flow: &str) -> (&str, &str) {
-    flow.split_once("--").unwrap_or(("the source", "the target"))
+    crate::flow_id::clusters(flow).unwrap_or(("the source", "the target"))
 }
 
 fn describe(scope: &Scope) -> String {

@@ -45,7 +45,7 @@ use super::{Problem, problem};
 impl Flow {
     /// `source--target`: the flow's name in REST, CLI and metrics.
     pub fn id(&self) -> String {
-        format!("{}--{}", self.source, self.target)
+        strait_failover::flow_id::of(&self.source, &self.target)
     }
 
     /// Takes the place of a flow's id in the state topic for what concerns both directions.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary_topic};
 use strait_replicator_flow::configuration::{Flow, OffsetSyncs, OnRefused, Rename};
-use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
+use strait_replicator_flow::topic_names::{CURRENT, TopicNames, has_only_name_characters};
 
 use Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
 
@@ -116,7 +116,7 @@ impl Name {
     pub(crate) fn matching(pattern: &str) -> Option<Self> {
         let prefix = pattern.trim().strip_suffix(".*");
         let text = prefix.unwrap_or(pattern.trim()).replace(r"\.", ".");
-        let is_plain = text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter));
+        let is_plain = has_only_name_characters(&text);
         match prefix {
             Some(_) => is_plain.then(|| Self::below(&text)),
             None => (is_plain && !text.is_empty()).then(|| Self::literal(&text)),
