@@ -1,16 +1,16 @@
 //! Removes Strait from all clusters of a configuration. A running daemon would write its state again, so this works without one.
 
-use std::time::Duration;
-
 use futures_util::future::try_join_all;
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
+use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_flow::configuration::{Configuration, Flow};
 use strait_replicator_flow::topic_names::{KNOWN, is_own_topic};
 
 use super::{Scope, Trace, TraceError, Traces};
+use crate::wait::Wait;
 
-/// Daemons and gateways renew their leases every second.
-const SILENCE: Duration = Duration::from_secs(3);
+/// A daemon or a gateway that has not renewed its lease for this long no longer writes.
+const LEASE: LeaseTerms = LeaseTerms::FLOW;
 
 /// What is to be removed.
 pub struct Uninstallation(Vec<Traces>);
@@ -72,13 +72,14 @@ async fn check_silence(alias: &str, cluster: &Cluster, metadata: &Metadata) -> R
         ends.map(|(_, end)| end.map(|end| end.offset).map_err(|error| TraceError::at(alias, error)))
             .sum::<Result<i64, _>>()
     };
-    let before = end().await?;
-    tokio::time::sleep(SILENCE).await;
-    match end().await? == before {
-        true => Ok(()),
-        false => Err(TraceError::at(
-            alias,
-            format!("a daemon or a gateway still writes to {topic}; stop all of them first"),
-        )),
+    let (before, wait) = (end().await?, Wait::every(LEASE.renewal_interval).at_most(LEASE.valid_for));
+    while end().await? == before {
+        if !wait.pause().await {
+            return Ok(());
+        }
     }
+    Err(TraceError::at(
+        alias,
+        format!("a daemon or a gateway still writes to {topic}; stop all of them first"),
+    ))
 }

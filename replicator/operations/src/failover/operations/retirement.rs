@@ -8,20 +8,21 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::configuration::{Flow, Kind, Rename};
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
+use super::outcome::NotDone;
+use super::steps::Steps;
 use crate::control::{Change, ControlError, Edit, How, way_back};
 use crate::failover::canary;
 use crate::traces::{Scope, Trace, TraceError, Traces};
 use crate::wait::Wait;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const STOP_LIMIT: Duration = Duration::from_secs(30);
-/// Other daemons read a deletion within a second, and then finish their requests.
-const OTHERS_STOP_WITHIN: Duration = Duration::from_secs(3);
 
 /// These keys are about the retired cluster, or about names that a standby does not have.
 const NOT_CARRIED: [&str; 15] = [
@@ -80,10 +81,10 @@ impl FailoverOperations {
         };
         // Whatever can be refused is refused before the first change.
         let preview = &How { dry_run: true, ..how.clone() };
-        let mut creations = Vec::new();
+        let (mut creations, mut found) = (Vec::new(), Vec::new());
         for pair in &pairs {
             done.notes.extend(self.check_left(pair)?);
-            self.traces_of(pair, successor).await?;
+            found.push(self.traces_of(pair, successor).await?);
             for flow in &pair.configured {
                 control
                     .edit(&flow.id(), Edit::Delete, preview)
@@ -111,16 +112,18 @@ impl FailoverOperations {
                 done.created.push(control.edit(&id, edit, how).await?);
             }
         }
-        for pair in &pairs {
+        for (pair, mut traces) in pairs.iter().zip(found) {
             done.notes.extend(self.note_on_gateway(pair));
             if !how.dry_run {
                 control.note_retired(&pair.outward).await?;
                 for flow in &pair.configured {
                     control.edit(&flow.id(), Edit::Delete, how).await?;
-                    self.await_end(flow).await?;
                 }
+                self.await_end(&pair.outward).await?;
+                self.await_end(&pair.outward.reversed()).await?;
+                // The flows may have added some until they stopped.
+                traces = self.traces_of(pair, successor).await?;
             }
-            let traces = self.traces_of(pair, successor).await?;
             done.removed.extend(traces.list());
             done.notes.extend(traces.note());
             if !how.dry_run {
@@ -262,20 +265,32 @@ impl FailoverOperations {
             .map_err(|error| ControlError::Conflict(error.to_string()))
     }
 
-    /// A flow that still runs would create its topics and ACLs again.
+    /// A flow that still runs on any daemon would create its topics and ACLs again. Nobody can keep a lease at a target that is down.
     async fn await_end(&self, flow: &Flow) -> Result<(), ControlError> {
-        let ids = [flow.id(), flow.reversed().id()];
-        let has_ended = || {
-            ids.iter().all(|id| self.context.control.flow(id).is_some() || !self.context.status.runs_here(id))
-        };
-        if !Wait::every(POLL_INTERVAL).at_most(STOP_LIMIT).until(has_ended).await {
-            return Err(ControlError::Unfinished(format!(
-                "{} has not stopped within {STOP_LIMIT:?}; run the command again",
-                flow.id()
-            )));
+        let (context, id) = (&self.context, flow.id());
+        let (steps, wait) = (
+            Steps::watching(context.clone(), &id, &TopicSet::ALL),
+            Wait::every(POLL_INTERVAL).at_most(STOP_LIMIT),
+        );
+        loop {
+            let released = async {
+                if context.status.runs_here(&id) {
+                    return Err(NotDone::not_yet("this daemon still runs it"));
+                } else if !context.answers(&flow.target).await {
+                    return Ok(());
+                }
+                steps.check_released(flow, &steps.connection(&flow.target).await?).await
+            };
+            match released.await {
+                Ok(()) => return Ok(()),
+                Err(_) if wait.pause().await => {}
+                Err(error) => {
+                    return Err(ControlError::Unfinished(format!(
+                        "{id} has not stopped within {STOP_LIMIT:?} ({error}); run the command again"
+                    )));
+                }
+            }
         }
-        tokio::time::sleep(OTHERS_STOP_WITHIN).await;
-        Ok(())
     }
 }
 

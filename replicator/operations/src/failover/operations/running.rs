@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use serde_json::{Map, json};
+use strait_client::Cluster;
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
@@ -220,9 +221,14 @@ impl Steps {
         self.change_placement(|placement| placement.halt(&flow.source, true)).await?;
         // Nobody copies without reading the flow's target, so a placement that is stored there binds every daemon.
         self.context.control.spread_placement(&flow.target, flow).await.map_err(NotDone::not_yet)?;
+        self.check_released(flow, &target).await
+    }
+
+    /// Fails while a daemon holds a lease on a flow that is to stop.
+    pub(super) async fn check_released(&self, flow: &Flow, target: &Cluster) -> Result<(), NotDone> {
         let failed = |error| NotDone::at_cluster(&flow.target, &error);
-        let (known, looked_at) = (self.state(&flow.target), Instant::now());
-        let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
+        let (id, known, looked_at) = (flow.id(), self.state(&flow.target), Instant::now());
+        let state = known.read(target, &flow.target, Isolation::OutsideTransactions).await?;
         self.liveness.look(&state, looked_at);
         for (shard, _) in state.all_lease_renewals().filter(|(shard, _)| is_shard_of(shard, &id)) {
             let Some(owner) = state.owner(shard).filter(|owner| !owner.instance.is_empty()) else { continue };
