@@ -47,6 +47,12 @@ pub(crate) enum Symptom {
     CopyDeleted,
     /// A recopy or a restore has deleted a record that is now neither at the source nor saved.
     RepairDestroyedRecord,
+    /// A restore has given a record another offset than it had, although that was free, or without saying so.
+    RestoreChangedOffset,
+    /// A conversion has left a copy under an earlier name, or its ACLs.
+    EarlierCopyRemains,
+    /// A retirement is allowed or refused wrongly, leaves something of its pair, harms applications, or its new standby protects nothing.
+    WrongRetirement,
     /// A flow follows deletions, and the target keeps a deleted record without a word.
     DeletionNotFollowed,
     /// Clients were moved to a cluster that has records which they had deleted.

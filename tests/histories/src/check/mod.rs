@@ -9,6 +9,7 @@ mod gateways;
 mod groups;
 mod health;
 mod known;
+mod life_cycle;
 mod moves;
 mod offsets;
 mod permissions;
@@ -40,10 +41,11 @@ pub(crate) use health::{
     can_be_held_up, check_difference, check_protection, check_stop, check_verification, is_second_path,
 };
 pub(crate) use known::KnownFailures;
+pub(crate) use life_cycle::{Retired, check_conversion, check_retirement};
 pub(crate) use moves::BeforeMove;
 pub(crate) use permissions::{acl, check_open_sides};
 pub(crate) use reports::has_target_offsets;
-pub(crate) use rescue::{Rescued, check_rescue};
+pub(crate) use rescue::{Rescued, check_rescue, check_restored_offsets};
 pub(crate) use routes::{carries, copied_topics, readable_names, third_cluster, written_name};
 pub(crate) use schemas::DRAFT;
 pub(crate) use verdict::{check_verdict, note_wrong_logs};

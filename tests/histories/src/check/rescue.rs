@@ -30,3 +30,22 @@ pub(crate) fn check_rescue(facts: &Facts, rescued: &Rescued, is_restore: bool) -
         Some(Failure::new(Symptom::RepairDestroyedRecord, detail))
     })
 }
+
+/// Judges the `logs` of a topic at its source before the next look. At most `renumbered` records may be where that log has never had them.
+pub(crate) fn check_restored_offsets(
+    facts: &Facts,
+    logs: &BTreeMap<LogId, Log>,
+    renumbered: usize,
+) -> Option<Failure> {
+    let entries = logs.iter().flat_map(|(id, log)| {
+        log.entries.iter().filter_map(move |entry| Some((id, entry.offset, entry.record?)))
+    });
+    let mut moved = entries
+        .filter(|(id, offset, record)| !facts.ever_at(id, *offset..=*offset).any(|had| had == *record));
+    let (id, offset, record) = moved.nth(renumbered)?;
+    let detail = format!(
+        "{} has the offset {offset} in {id}, and only {renumbered} records may have a new one",
+        facts.describe(record)
+    );
+    Some(Failure::new(Symptom::RestoreChangedOffset, detail))
+}

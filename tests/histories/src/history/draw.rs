@@ -220,6 +220,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
         missing_calls: (random.u8(..20) == 0 && authorizer == Authorizer::None).then_some(missing),
         allows_flush: random.clone().u8(..10) > 0,
         has_hook: false,
+        retirement: None,
         has_three_brokers: false,
         has_second_broker: false,
         expires_producers_soon: false,

@@ -164,6 +164,7 @@ pub(super) fn draw(seed: u64) -> History {
         missing_calls: None,
         allows_flush: true,
         has_hook: false,
+        retirement: None,
         has_three_brokers: false,
         has_second_broker: false,
         expires_producers_soon: false,

@@ -14,7 +14,8 @@ pub(crate) use gateways::{
     GATEWAY_FLOW, GATEWAY_TOPICS, GatewayStep, Gateways, JOB_GROUP, Members, MoveStep, Role,
 };
 pub(crate) use setup::{
-    Authorizer, Calls, CatchUp, Delivery, FORMER_GROUP, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User,
+    Authorizer, Calls, CatchUp, Delivery, FORMER_GROUP, Flow, Naming, Offsets, Pair, Retirement, Setup, Site,
+    Topic, User,
 };
 pub(crate) use shrink::shrink;
 pub(crate) use step::{

@@ -25,6 +25,8 @@ const FIRST_RESTORE_SEED: u64 = 4_000_000;
 const FIRST_SCHEMA_SEED: u64 = 5_000_000;
 /// From this seed on, applications delete a topic by mistake before each runbook, and the operator makes both sides equal again.
 const FIRST_MISTAKE_SEED: u64 = 6_000_000;
+/// From this seed on, the flow is converted, clients move, and the cluster that they have left is retired.
+const FIRST_LIFE_CYCLE_SEED: u64 = 7_000_000;
 const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
@@ -63,7 +65,13 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         elsewhere: BTreeSet::new(),
         steps: vec![Step::Wait { seconds: 3 }],
     };
-    if has_schemas {
+    if seed >= FIRST_LIFE_CYCLE_SEED {
+        setup.flows[0].starts_at_latest = false;
+        setup.missing_calls = None;
+        setup.retirement = Some(Retirement { successor: operator.random.bool().then_some(Site::North) });
+        operator.convert_and_move(runbooks - 3);
+        return History { seed, setup, prelude: Vec::new(), steps: operator.steps };
+    } else if has_schemas {
         operator.steps.extend([
             Step::Application(Action::DraftSchema),
             CATCH_UP,
@@ -123,6 +131,16 @@ impl Operator {
                     .filter(|_| self.random.bool())
                     .map(Step::Application),
             );
+        }
+    }
+
+    fn convert_and_move(&mut self, moves: usize) {
+        self.let_applications_work();
+        self.steps.extend([CATCH_UP, Step::Operator(Command::Convert(self.flow))]);
+        for _ in 0..moves {
+            self.let_applications_work();
+            self.steps.push(CATCH_UP);
+            if self.random.u8(..3) == 0 { self.lose_active_cluster() } else { self.move_as_planned() }
         }
     }
 

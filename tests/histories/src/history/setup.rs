@@ -318,6 +318,9 @@ pub(crate) struct Setup {
     /// The clusters that have a Schema Registry.
     #[serde(default)]
     pub(crate) registries: BTreeMap<Site, Dialect>,
+    /// It follows the last check, and needs a single flow whose clients all work at one cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) retirement: Option<Retirement>,
     #[serde(default)]
     pub(crate) catch_up: CatchUp,
     /// Set in a replay whose daemons log in with a client certificate: the folder of the keys.
@@ -326,6 +329,14 @@ pub(crate) struct Setup {
     /// Set in a replay whose clusters have a second broker, and two replicas of each partition.
     #[serde(skip)]
     pub(crate) has_second_broker: bool,
+}
+
+/// The standby is retired.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Retirement {
+    /// The cluster that replaces it, and that no flow has used before.
+    pub(crate) successor: Option<Site>,
 }
 
 /// When the flows get time to catch up. Shrinking chooses the most that keeps the failure, because people and real processes are too
@@ -358,6 +369,11 @@ impl Setup {
 
     pub(crate) fn sites(&self) -> BTreeSet<Site> {
         self.flows.iter().flat_map(|flow| [flow.pair.source, flow.pair.target]).collect()
+    }
+
+    /// Those of the flows, and the successor of a retired one.
+    pub(crate) fn clusters(&self) -> BTreeSet<Site> {
+        self.sites().into_iter().chain(self.retirement.and_then(|retirement| retirement.successor)).collect()
     }
 
     /// The target of a flow, and the clusters to which other flows pass its copies on.

@@ -74,6 +74,7 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| history.setup.missing_calls = None,
     |history| history.setup.allows_flush = true,
     |history| history.setup.has_hook = false,
+    |history| history.setup.retirement = None,
     |history| history.setup.has_three_brokers = false,
     |history| history.setup.expires_producers_soon = false,
     |history| each_flow(history, |flow| flow.needs_approval = false),

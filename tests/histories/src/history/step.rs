@@ -61,6 +61,8 @@ pub(crate) enum Command {
         flow: Pair,
         only: Option<Group>,
     },
+    /// Has an effect only on a single flow whose clients have never moved.
+    Convert(Pair),
     SetLogLevel,
     /// Starts a verification, and pauses and resumes it.
     Verify(Pair),

@@ -9,7 +9,7 @@ use super::*;
 
 impl Display for Setup {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        let sites = Vec::from_iter(self.sites().iter().map(ToString::to_string)).join(", ");
+        let sites = Vec::from_iter(self.clusters().iter().map(ToString::to_string)).join(", ");
         writeln!(
             f,
             "The clusters are {sites}. Applications begin at east, which has the empty topics orders, prices and events."
@@ -244,6 +244,7 @@ impl Display for Command {
             Self::SyncGroups { flow, only: Some(group) } => {
                 write!(f, "$ strait tools group sync {flow} {group}")
             }
+            Self::Convert(flow) => write!(f, "$ strait flow convert {flow}"),
             Self::SetLogLevel => write!(f, "$ strait tools log-level debug"),
             Self::Verify(flow) => write!(f, "$ strait flow verify {flow}"),
             Self::ResetOverrides(flow) => write!(f, "$ strait config reset {flow}"),

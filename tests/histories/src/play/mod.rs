@@ -5,6 +5,7 @@ mod approvals;
 mod cleaner;
 mod clients;
 mod configs;
+mod conversion;
 mod faults;
 mod former_replicator;
 mod gateways;
@@ -17,6 +18,7 @@ mod operator;
 mod remedies;
 mod rescue;
 mod rest;
+mod retirement;
 mod schemas;
 mod settle;
 mod stage;
@@ -125,7 +127,11 @@ impl Cast {
         }
         let closed = last.filter(|last| last.event == "writes_closed");
         stage.fail(closed.map(|last| Failure::new(Symptom::HookLeftClosed, format!("{last:?}"))))?;
-        configs::check(stage).await
+        configs::check(stage).await?;
+        match history.setup.retirement {
+            Some(retirement) => retirement::retire(stage, &mut self.applications, retirement).await,
+            None => Ok(()),
+        }
     }
 
     async fn take_steps(&mut self, stage: &mut Stage, steps: &[Step]) -> Result<()> {

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use ureq::http::Method;
 
 use super::applications::Applications;
+use super::conversion::convert;
 use super::operations::run_move;
 use super::remedies::{Remedies, advised_move, follow_plan};
 use super::rest::{Answer, Rest};
@@ -41,6 +42,7 @@ impl Operator {
             Command::FollowStatus => {
                 return Remedies::default().try_next(stage, applications).await.map(drop);
             }
+            Command::Convert(flow) => convert(stage, flow).await?,
             Command::FollowPlan => return follow_plan(stage).await,
             Command::Edit { flow, edit, in_file } => self.edit(stage, flow, edit, in_file).await,
             _ => drop(self.change(stage, command).await),
@@ -124,7 +126,11 @@ impl Operator {
                 stage.post(&format!("workers/daemon-{daemon}/drain"), json!({ "undo": undo })).await,
                 (!undo).then_some(Command::Drain { daemon, undo: true }),
             ),
-            Command::Move(_) | Command::Edit { .. } | Command::FollowStatus | Command::FollowPlan => {
+            Command::Move(_)
+            | Command::Edit { .. }
+            | Command::Convert(_)
+            | Command::FollowStatus
+            | Command::FollowPlan => {
                 unreachable!("more than one call")
             }
         };

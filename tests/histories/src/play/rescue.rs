@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::logs::read_logs_named;
 use super::stage::Stage;
-use crate::check::{Failure, Log, LogId, RecordId, Rescued, check_rescue};
-use crate::history::{Pair, Site, Topic};
+use crate::check::{
+    Circumstance, Failure, Log, LogId, RecordId, Rescued, check_rescue, check_restored_offsets,
+};
+use crate::history::{Flow, Pair, Site, Topic};
 
 /// The logs of a topic just before such a command.
 pub(super) struct Before {
@@ -37,6 +39,17 @@ impl Before {
         let is_of_topic = |name: &str| Topic::named(name) == Some(topic);
         let at_source = records_at(stage, flow.source, is_of_topic).await?;
         Some(Self { flow, topic, at_source, at_target: logs_at(stage, flow.target, is_of_topic).await? })
+    }
+
+    /// A restore has said that it has `renumbered` so many records. That is wrong if all offsets were free, and the flow knew them.
+    pub(super) async fn judge_offsets(&self, stage: &Stage, renumbered: usize) -> Option<Failure> {
+        let logs = logs_at(stage, self.flow.source, |name| Topic::named(name) == Some(self.topic)).await?;
+        let facts = stage.facts();
+        let knows_all =
+            |flow: &Flow| flow.keeps_offsets() || facts.moved.is_empty() && !facts.has(Circumstance::Damage);
+        let must_keep =
+            facts.topics[&self.topic].deleted.is_some() && facts.setup.flows.iter().all(knows_all);
+        check_restored_offsets(&facts, &logs, if must_keep { 0 } else { renumbered })
     }
 
     /// The command has deleted the `remote` topic.

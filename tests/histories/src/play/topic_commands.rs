@@ -45,7 +45,12 @@ pub(super) async fn change_topic(
     if let Some((before, remote)) =
         before.zip(answer.as_ref().ok().and_then(|answer| answer["remote_topic"].as_str()))
     {
-        let failure = before.judge(stage, remote, command == Restore).await;
+        let renumbered = answer.as_ref().ok().and_then(|answer| answer["renumbered_records"].as_u64());
+        let of_offsets = match renumbered.filter(|_| command == Restore) {
+            Some(renumbered) => before.judge_offsets(stage, renumbered as usize).await,
+            None => None,
+        };
+        let failure = of_offsets.into_iter().chain(before.judge(stage, remote, command == Restore).await);
         // A failure that ends the history does so at the next look.
         drop(stage.fail(failure));
     }

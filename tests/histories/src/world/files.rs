@@ -207,7 +207,7 @@ fn cluster_tables(setup: &Setup, addresses: Addresses, process: Process) -> Map<
         }
         (site.to_string(), cluster)
     };
-    setup.sites().into_iter().map(cluster).collect()
+    setup.clusters().into_iter().map(cluster).collect()
 }
 
 pub(super) fn gateway_file(setup: &Setup, addresses: Addresses, number: usize) -> Result<String> {

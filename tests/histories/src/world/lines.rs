@@ -61,11 +61,11 @@ impl Lines {
             conditions: RefCell::default(),
             changed: Notify::new(),
             refusals: setup
-                .sites()
+                .clusters()
                 .into_iter()
                 .map(|site| (site, Refusals::new(missing_at(site), setup.allows_flush)))
                 .collect(),
-            nodes: (setup.sites().into_iter().filter(|_| setup.has_three_brokers))
+            nodes: (setup.clusters().into_iter().filter(|_| setup.has_three_brokers))
                 .map(|site| {
                     (site, Rc::new(Nodes::new(std::array::from_fn(|node| addresses.node_port(site, node)))))
                 })
@@ -82,7 +82,9 @@ impl Lines {
         let senders = (0..setup.daemons)
             .map(Process::Daemon)
             .chain((0..setup.gateway_instances()).map(Process::Gateway));
-        for (from, site) in senders.flat_map(|from| setup.sites().into_iter().map(move |site| (from, site))) {
+        for (from, site) in
+            senders.flat_map(|from| setup.clusters().into_iter().map(move |site| (from, site)))
+        {
             lines.conditions.borrow_mut().insert((from, site), Condition::default());
             let broker = || addresses.broker_for_daemons(setup, site);
             let mut ends = match (from, setup.has_three_brokers) {

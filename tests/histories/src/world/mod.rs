@@ -113,7 +113,7 @@ impl World {
             registry.contents().dialect = dialect;
             world.registries.insert(site, registry);
         }
-        for site in setup.sites() {
+        for site in setup.clusters() {
             world.states.insert(Process::Broker(site), State::Ended);
             world.run(Process::Broker(site), Disk::Rebuilt).await?;
             world.snapshot(site)?;

@@ -258,7 +258,7 @@ impl Drop for Real {
             // It may have ended already.
             drop(child.kill().and_then(|()| child.wait()));
         }
-        for site in self.setup.sites() {
+        for site in self.setup.clusters() {
             if let Err(error) = self.wipe(site) {
                 eprintln!("failed to remove the cluster {site}: {error:#}");
             }

@@ -3,6 +3,7 @@
 mod gateways;
 mod groups;
 mod health;
+mod life_cycle;
 mod moves;
 mod offsets;
 mod permissions;
@@ -54,6 +55,7 @@ fn healthy(topic: Topic) -> Facts {
         missing_calls,
         allows_flush: true,
         has_hook: false,
+        retirement: None,
         has_three_brokers: false,
         has_second_broker: false,
         expires_producers_soon: false,

@@ -21,3 +21,15 @@ fn a_deleted_copy_is_at_the_source_or_saved() {
         assert_eq!(found, is_wrong.then_some(Symptom::RepairDestroyedRecord), "{case}");
     }
 }
+
+#[test]
+fn a_restore_changes_no_more_offsets_than_it_says() {
+    for (shift, renumbered, is_wrong) in [(0, 0, false), (1, 0, true), (1, 2, true), (1, 3, false)] {
+        let (facts, id) = (healthy(Topic::Orders), log_id(East, Topic::Orders));
+        let mut log = facts.logs[&id].clone();
+        log.entries.iter_mut().for_each(|entry| entry.offset += shift);
+        let found =
+            check_restored_offsets(&facts, &[(id, log)].into(), renumbered).map(|failure| failure.symptom);
+        assert_eq!(found, is_wrong.then_some(Symptom::RestoreChangedOffset), "{shift}, {renumbered}");
+    }
+}
