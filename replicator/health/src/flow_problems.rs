@@ -77,7 +77,7 @@ fn is_repeated(check: &str, problems: &[Problem]) -> bool {
         // These follow the facts a few seconds later.
         "losses" | "other_writers" => true,
         "lag" => has(&[Code::RpoBreached, Code::FirstCopy]),
-        "partitions" => has(&[Code::PartitionStopped]),
+        "partitions" | "same_offsets" => has(&[Code::PartitionStopped]),
         _ => false,
     }
 }

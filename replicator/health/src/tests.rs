@@ -504,6 +504,18 @@ fn a_recopy_is_advised_only_where_it_is_allowed() {
 }
 
 #[test]
+fn a_recreated_topic_with_equal_offsets_is_one_problem_that_a_restore_ends() {
+    let sets = after(&[|facts| {
+        orders(facts).keeps_offsets = true;
+        orders(facts).troubled_partitions.push((0, "recreated".into(), String::new()));
+        orders(facts).acceptable_stops.push((0, "recreated".into()));
+        fail_check(facts, "same_offsets");
+    }]);
+    let steps = Vec::from_iter(sets[0].problems.iter().map(|one| one.step.command.as_str()));
+    assert_eq!(steps, ["strait repair restore east--west orders"]);
+}
+
+#[test]
 fn a_truncated_partition_does_not_hide_the_lag() {
     let sets = after(&[fall_behind, |facts| {
         orders(facts).troubled_partitions.push((0, "truncated".into(), String::new()))

@@ -6,15 +6,19 @@ use crate::readiness::text::counted;
 
 pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
     let (flow, partitions) = (&facts.flow, &facts.copy.same_offsets);
-    for SameOffsetsFacts { topic, partition, alignment } in partitions {
-        let Some(alignment) = alignment else {
-            let found = format!("the offsets of {topic}-{partition} have not been compared with the target");
-            findings.failure(
-                found,
-                format!("`strait status {flow} partitions` shows what the partition waits for"),
-            );
-            continue;
+    let mut uncompared = partitions.iter().filter(|one| one.alignment.is_none());
+    if let Some(SameOffsetsFacts { topic, partition, .. }) = uncompared.next() {
+        let others = match uncompared.count() {
+            0 => String::new(),
+            count => format!(" and {}", counted(count, "other partition")),
         };
+        findings.failure(
+            format!("the offsets of {topic}-{partition}{others} have not been compared with the target"),
+            format!("`strait status {flow} partitions` shows what each partition waits for"),
+        );
+    }
+    for SameOffsetsFacts { topic, partition, alignment } in partitions {
+        let Some(alignment) = alignment else { continue };
         for late in &alignment.late {
             let fix = format!(
                 "stop other producers from writing to the remote topic, and run `strait repair recopy {flow} {topic}`. \
