@@ -18,7 +18,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use strait_wire::message::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use crate::request::{Incoming, Violation, framed};
+use crate::request::{Incoming, LARGEST_LOGIN, Violation, framed};
 use crate::users::{Account, Users};
 
 /// The mechanisms that prove a password.
@@ -115,6 +115,9 @@ impl LoginCheck<'_> {
     }
 
     pub fn on_request(&mut self, request: Incoming) -> Result<LoginStep, Violation> {
+        if request.frame.len() > LARGEST_LOGIN {
+            return Err(Violation::LargeLogin(request.frame.len()));
+        }
         if self.exchange.expected() == Expected::Token {
             return self.on_token(&request.frame.clone(), request);
         }

@@ -13,6 +13,8 @@ use crate::kafka_3;
 
 /// Where a header has the version.
 const VERSION: std::ops::Range<usize> = 2..4;
+/// The gateway keeps parts of the requests with which a client proves its password, before it knows who that client is.
+pub(crate) const LARGEST_LOGIN: usize = 8 << 10;
 /// Kafka refuses longer names.
 pub(crate) const LONGEST_TOPIC: usize = 249;
 
@@ -31,6 +33,8 @@ pub enum Violation {
     Sasl(#[from] strait_sasl::UnexpectedRequestError),
     #[error("the client logged in again, although its session does not expire or has only just been renewed")]
     NeedlessLogin,
+    #[error("a request of the client's login has {0} bytes, but a password needs at most {LARGEST_LOGIN}")]
+    LargeLogin(usize),
     #[error("gateway.proxy_protocol_from lists this peer, but it sent no valid PROXY protocol header: {0}")]
     ProxyHeader(String),
     #[error("the broker sent a response with correlation id {found}, but {expected} was next")]

@@ -37,7 +37,9 @@ impl MappedLogin<'_> {
     pub(super) async fn run(mut self, first: Incoming) -> Result<(), Closed> {
         let (link, cluster) = (self.link, self.link.route.0.cluster());
         let table = link.instance.logins.as_ref().ok_or_else(Closed::by_revocation)?.current();
-        let verified = self.verify(first, &table.passwords).await?;
+        let verified = timeout(LOGIN_LIMIT, self.verify(first, &table.passwords))
+            .await
+            .map_err(|_| Closed::new(Reason::Login, "the client has not logged in"))??;
         let user = table.users.get(verified.user()).ok_or_else(Closed::by_revocation)?;
         let config = user.configs.get(cluster).ok_or_else(Closed::by_revocation)?;
         // A later login is by the same user, so the first entry stays.

@@ -120,6 +120,15 @@ fn nothing_but_the_users_own_password_is_a_login() {
 }
 
 #[test]
+fn a_huge_nonce_gets_no_challenge() {
+    for (length, is_challenged) in [(100, true), (9_000, false)] {
+        let frames = [handshake("SCRAM-SHA-256", 1), token(&format!("n,,n=shop,r={}", "a".repeat(length)))];
+        let step = play(&mut mapping_session(), &USERS, &frames, 0);
+        assert_eq!(matches!(step, Some(LoginStep::Challenge(_))), is_challenged, "{length}");
+    }
+}
+
+#[test]
 fn a_new_password_replaces_the_old_one() {
     let users = USERS.replaced_by([("shop", "new")]);
     for (text, expected) in [("\0shop\0new", true), (SHOP, false), ("\0audit\0other", false)] {
