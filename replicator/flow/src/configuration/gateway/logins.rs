@@ -137,16 +137,16 @@ fn sasl(values: &Map<String, Value>, key: &str, problems: &mut Vec<Problem>) -> 
 
 /// Strait's own login may write to a closed cluster and to the state topic, and the identity of the process is usually that login.
 fn refuse_shared_identity(mapped: &Cluster, own: &Cluster, key: &str, problems: &mut Vec<Problem>) {
-    let user = mapped.sasl.as_ref().and_then(Sasl::user);
-    let is_own_user = user.is_some()
-        && (user == own.sasl.as_ref().and_then(Sasl::user) || mapped.own_principal() == own.own_principal());
+    let is_own_user = mapped.sasl.as_ref().zip(own.sasl.as_ref()).is_some_and(|(sasl, other)| {
+        sasl.has_identity_of(other) || sasl.user().is_some() && mapped.own_principal() == own.own_principal()
+    });
     if let Some(keys) = mapped.sasl.as_ref().and_then(Sasl::missing_identity) {
         problems.push(problem(
             key,
             "the identity of the gateway's process",
             &format!("the client's own, by {keys}"),
         ));
-    } else if is_own_user || mapped.sasl == own.sasl {
+    } else if is_own_user {
         problems.push(problem(key, "Strait's own login", "a login of the client"));
     }
 }
@@ -232,6 +232,26 @@ clusters.west = { mechanism = "AWS_MSK_IAM", aws_access_key_id = "canary-3", aws
         ] {
             let error = parsed(&FILE.replace(right, wrong)).expect_err(wrong);
             assert!(error.starts_with(expected) && !error.contains("canary"), "{wrong}: {error}");
+        }
+    }
+
+    #[test]
+    fn other_keys_do_not_hide_the_identity_of_strait() {
+        let (aws, endpoint) =
+            ("mechanism = 'AWS_MSK_IAM'", "mechanism = 'OAUTHBEARER'\ntoken_endpoint = 'https://a'");
+        let kerberos = "mechanism = 'GSSAPI'\nkerberos_keytab_file = 'a'";
+        for (both, own, mapped, is_same) in [
+            (aws, "aws_role_arn = 'a'", "aws_role_arn = 'a'\naws_region = 'b'", true),
+            (aws, "aws_role_arn = 'a'", "aws_role_arn = 'b'", false),
+            (aws, "", "aws_profile = 'default'", true),
+            (aws, "aws_profile = 'a'", "aws_profile = 'a'\naws_role_arn = 'b'", false),
+            (endpoint, "client_id = 'a'", "client_id = 'a'\nscope = 'b'", true),
+            (endpoint, "client_id = 'a'", "client_id = 'b'", false),
+            (kerberos, "", "kerberos_principal = 'a'", true),
+            (kerberos, "kerberos_principal = 'a'", "kerberos_principal = 'b'", false),
+        ] {
+            let sasl = |keys| toml::from_str::<Sasl>(&format!("{both}\n{keys}")).expect("a table");
+            assert_eq!(sasl(mapped).has_identity_of(&sasl(own)), is_same, "{mapped}");
         }
     }
 

@@ -68,6 +68,36 @@ impl Sasl {
         (!is_named).then_some(keys)
     }
 
+    /// Whether the keys show that both logins have one identity, whatever their other keys say.
+    pub(in crate::configuration) fn has_identity_of(&self, other: &Self) -> bool {
+        let aws_profile = |sasl: &Self| sasl.aws_profile.clone().unwrap_or_else(|| "default".to_owned());
+        let aws = |sasl: &Self| match (&sasl.aws_role_arn, &sasl.aws_access_key_id) {
+            (Some(role), _) => (Some(role.clone()), None, None),
+            (None, Some(key)) => (None, Some(key.clone()), None),
+            (None, None) => (None, None, Some(aws_profile(sasl))),
+        };
+        // A keytab can have several principals.
+        let may_share_principal = self
+            .kerberos_principal
+            .as_ref()
+            .zip(other.kerberos_principal.as_ref())
+            .map_or(self.kerberos_keytab_file == other.kerberos_keytab_file, |(one, other)| one == other);
+        self.method() == other.method()
+            && match self.method() {
+                Method::Password => self.username == other.username,
+                Method::TokenFile => self.token_file == other.token_file,
+                Method::TokenCommand => self.token_command == other.token_command,
+                Method::TokenEndpoint if self.client_id.is_none() => self == other,
+                Method::TokenEndpoint | Method::Azure | Method::Google => {
+                    (&self.token_endpoint, &self.client_id) == (&other.token_endpoint, &other.client_id)
+                }
+                Method::Aws => aws(self) == aws(other),
+                Method::Kerberos => {
+                    may_share_principal && self.kerberos_ticket_cache == other.kerberos_ticket_cache
+                }
+            }
+    }
+
     /// Reports each key that is set but would have no effect.
     fn refuse_unused(&self, keys: &mut Keys<'_>) {
         let changed = self.changed_keys(&Self::new(self.mechanism));
