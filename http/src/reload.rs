@@ -62,6 +62,8 @@ struct State<T> {
     value: Arc<T>,
     seen: Vec<Option<Fingerprint>>,
     looked: Instant,
+    /// Why the last read failed.
+    error: Option<String>,
 }
 
 impl<T: Send + Sync + 'static> Reloaded<T> {
@@ -70,7 +72,11 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         // Taken first: what changes while it is read is seen at the next look.
         let seen = source.fingerprints();
         let value = Arc::new(source.read()?);
-        Ok(Self { name, source, state: Mutex::new(State { value, seen, looked: Instant::now() }) })
+        Ok(Self {
+            name,
+            source,
+            state: Mutex::new(State { value, seen, looked: Instant::now(), error: None }),
+        })
     }
 
     /// The value as it is in the files, seen at most a second ago. Others get the last one while one caller looks.
@@ -88,7 +94,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         Arc::clone(&self.state().value)
     }
 
-    /// Reads the files if they changed. Blocks.
+    /// Reads the files if they have changed since the last good read, because a failure may have passed. Blocks.
     fn look(&self) {
         let found = self.source.fingerprints();
         if found == self.state().seen {
@@ -96,15 +102,16 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         }
         let read = (self.source.read)();
         let mut state = self.state();
-        state.seen = found;
         match read {
             Ok(value) => {
-                state.value = Arc::new(value);
+                (state.value, state.seen, state.error) = (Arc::new(value), found, None);
                 info!("reloaded {}, because the file changed", self.name);
             }
+            Err(error) if state.error.as_ref() == Some(&error) => {}
             Err(error) => {
                 error!(code = "http_file_invalid", %error, "failed to reload {}, so Strait keeps using the previous contents; correct the \
-                    file, and Strait will reload the file automatically", self.name)
+                    file, and Strait will reload the file automatically", self.name);
+                state.error = Some(error);
             }
         }
     }
@@ -117,6 +124,20 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_read_that_has_failed_is_repeated_without_a_further_change() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let results = Mutex::new(vec![Ok(2), Err("too many open files".to_owned()), Ok(1)]);
+        let read = move || results.lock().expect("no panic").pop().expect("at most three reads");
+        let reloaded =
+            Reloaded::new("numbers", Source::new(vec![file.path().to_owned()], read)).expect("a number");
+        fs::write(&file, "changed").expect("written");
+        for expected in [1, 2, 2] {
+            reloaded.look();
+            assert_eq!(*reloaded.state().value, expected);
+        }
+    }
 
     #[test]
     fn a_broken_file_leaves_the_last_value() {
