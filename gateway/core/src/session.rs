@@ -244,10 +244,14 @@ impl Session {
             std::mem::take(&mut self.unanswered.0).into_iter().for_each(|noted| self.note(noted));
             self.note_risk(Risk::NoAcks);
         }
-        let is_recent = incoming.key() == ApiKey::PRODUCE
-            && now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS;
+        let is_recent = incoming.key() == ApiKey::PRODUCE && self.follows_switch();
         self.overtaking = is_recent.then(BTreeSet::new);
         if is_recent { translate::early_batches(incoming, self) } else { Ok(Vec::new()) }
+    }
+
+    /// Whether clients may still be repeating what they had begun before the last switch.
+    fn follows_switch(&self) -> bool {
+        self.now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS
     }
 
     /// The tails that the caller must read before it passes on the request that has arrived.
@@ -285,7 +289,7 @@ impl Session {
     /// for ever to send a transaction's offsets on one that it has given up (its issue 5511). It looks for the group's coordinator again
     /// only when another connection opens or closes. If it was merely slow, it reconnects.
     pub fn may_be_stuck(&self) -> bool {
-        self.library == Library::Librdkafka && self.has_added_offsets
+        self.library == Library::Librdkafka && self.has_added_offsets && self.follows_switch()
     }
 
     /// What the client has used for the first time since the last call.
