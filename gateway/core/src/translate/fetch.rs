@@ -12,6 +12,7 @@ use strait_wire::message::list_offsets::ListOffsetsRequest;
 use strait_wire::message::offset_for_leader_epoch::OffsetForLeaderEpochRequest;
 
 use super::{Call, Outcome, forward};
+use crate::library::Library;
 use crate::request::Incoming;
 use crate::session::{Action, Expected, Session};
 
@@ -149,7 +150,8 @@ pub(super) fn list_offsets(incoming: &Incoming, session: &mut Session) -> Outcom
         .for_each(|partition| fence(session, &mut partition.current_leader_epoch));
     let (restarts, mut ends) =
         (&session.route.arrival.restarts, BTreeMap::<String, BTreeMap<i32, i64>>::new());
-    for topic in &request.topics {
+    // sarama discards a committed offset that lies beyond the end, and kafka-go cannot open a reader there.
+    for topic in request.topics.iter().filter(|_| session.library != Library::Other) {
         for index in
             topic.partitions.iter().filter(|one| one.timestamp == LATEST).map(|one| one.partition_index)
         {

@@ -1,7 +1,12 @@
 //! What some libraries need at a switch.
 
+use strait_failover::gateways::Restarts;
 use strait_wire::message::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use strait_wire::message::create_topics::{CreatableTopic, CreateTopicsRequest};
+use strait_wire::message::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopic, ListOffsetsTopicResponse,
+};
 
 use super::*;
 
@@ -32,6 +37,32 @@ fn only_librdkafka_may_be_stuck_and_only_between_its_offsets_and_the_end_of_its_
             session.may_be_stuck()
         });
         assert_eq!(stuck, [expected, false, false], "{library}");
+    }
+}
+
+#[test]
+fn a_library_that_checks_its_offsets_against_the_end_sees_the_real_one() {
+    let topics = vec![ListOffsetsTopic {
+        name: "orders".to_owned(),
+        partitions: vec![ListOffsetsPartition {
+            timestamp: -1,
+            current_leader_epoch: -1,
+            ..Default::default()
+        }],
+    }];
+    let request = ListOffsetsRequest { topics, ..Default::default() };
+    let partitions = vec![ListOffsetsPartitionResponse { offset: 90, ..Default::default() }];
+    let topics = vec![ListOffsetsTopicResponse { name: "orders".to_owned(), partitions }];
+    let answer = ListOffsetsResponse { topics, ..Default::default() };
+    for (library, expected) in [("apache-kafka-java", 40), ("librdkafka", 40), ("sarama", 90)] {
+        let mut arrival = Arrival::default();
+        arrival.restarts =
+            Restarts::new(["client".to_owned()].into(), [(("orders".to_owned(), 0), 40)].into(), 0);
+        let directive = Directive { term: TERM, ..Directive::first("west".to_owned(), None) };
+        let route = Arc::new(Route::new(&directive, arrival, |_| false));
+        let mut session = Session { route, ..session_of(library) };
+        let response = exchange(&mut session, &request, 5, &answer).response;
+        assert_eq!(response.topics[0].partitions[0].offset, expected, "{library}");
     }
 }
 
