@@ -22,6 +22,7 @@ use strait_wire::message::produce::{
 
 use super::transactions::Standing;
 use super::{Call, Outcome};
+use crate::library::Library;
 use crate::refusal::{Refusable, refused_partition};
 use crate::request::{Incoming, LONGEST_TOPIC, Violation};
 use crate::session::{Action, EarlyBatch, Expected, Noted, ProducerPlace, Reply, Session};
@@ -29,6 +30,8 @@ use crate::tails::Tail;
 
 /// Sequences wrap around, so one counts as earlier if it is at most this far behind.
 const LONGEST_RETRY: i32 = 1 << 20;
+/// KafkaJS does not give its name, and knows no later version.
+const LAST_OF_KAFKA_JS: i16 = 7;
 
 /// By the name and the id of a topic.
 type Withheld = BTreeMap<(String, Uuid), Vec<PartitionProduceResponse>>;
@@ -69,11 +72,15 @@ pub(super) fn produce(incoming: &Incoming, session: &mut Session) -> Outcome {
     }
     let (call, transactional_id) = (Call::of(incoming), request.transactional_id.filter(|_| has_transaction));
     let is_awaited = !firsts.is_empty() || !withheld.is_empty();
+    let may_be_kafka_js = session.library == Library::Other && incoming.version() <= LAST_OF_KAFKA_JS;
     let expected = Expected::new(move |frame, session| {
         let mut response = call.read::<ProduceRequest>(frame)?;
         let is_last = !prove(firsts, &response, session);
         add_withheld(&mut response, withheld);
         show(&mut response, transactional_id, session);
+        if may_be_kafka_js {
+            acknowledge_duplicates(&mut response);
+        }
         Ok(Reply { is_last, ..call.reply::<ProduceRequest>(&response)? })
     });
     Ok(Action::Forward(segments, Some(expected.awaited_if(is_awaited))))
@@ -269,6 +276,14 @@ fn add_withheld(response: &mut ProduceResponse, mut withheld: Withheld) {
         partition_responses,
     });
     response.responses.extend(others);
+}
+
+/// KafkaJS takes the error of a duplicate for a failure, and reuses its sequence. A broker gives no error for a recent duplicate either.
+fn acknowledge_duplicates(response: &mut ProduceResponse) {
+    let partitions = response.responses.iter_mut().flat_map(|topic| &mut topic.partition_responses);
+    for partition in partitions.filter(|one| one.error_code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER.0) {
+        partition.error_code = 0;
+    }
 }
 
 /// Notes which first batches the broker has accepted. Returns whether it has accepted all.

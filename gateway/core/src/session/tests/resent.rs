@@ -47,6 +47,16 @@ fn is_dropped(session: &mut Session, producer_id: i64, sequence: i32) -> bool {
 }
 
 #[test]
+fn a_client_that_may_be_kafka_js_gets_no_error_for_a_dropped_batch() {
+    let (mut session, mut request) = (after_failover(100), produce(None, (8, 0), 39));
+    (request.topic_data[0].name, request.topic_data[0].topic_id) = ("orders".to_owned(), Uuid::ZERO);
+    session.on_arrival(&session.read(frame_of(&request, 7)).expect("a request"), 0).expect("a request");
+    let response = exchange(&mut session, &request, 7, &ProduceResponse::default()).response;
+    let partition = &response.responses[0].partition_responses[0];
+    assert_eq!((partition.error_code, partition.base_offset), (0, -1));
+}
+
+#[test]
 fn a_batch_is_dropped_only_if_it_was_copied() {
     let current = TERM.show_producer(8).expect("it fits");
     // The end of the copy, the producer and its sequence.
