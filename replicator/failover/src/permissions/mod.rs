@@ -21,7 +21,7 @@ pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, Re
 pub use changes::{AclChanges, Reconciliation, lacking};
 pub use first_acls::FirstAcls;
 pub use left_behind::{Login, Right, topic_acls_only_at};
-pub use wide::{is_wide, keeping_closed, widened};
+pub use wide::{is_wide, keeping_closed, narrowed, widened};
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -62,7 +62,28 @@ pub fn widened(
     wide
 }
 
-/// The wide denials with which a side can go from the ACLs that it has `now` to those for `afterwards`, and still let nobody else write.
+/// Takes back those of the `wide` denials that may match a topic which was not listed, and to which their principal may write. The
+/// cluster lists all topics that have one of the prefixes in `listed`.
+pub fn narrowed(
+    wide: BTreeSet<TopicAcl>,
+    denials: &BTreeSet<TopicAcl>,
+    acls: &BTreeSet<TopicAcl>,
+    listed: &BTreeSet<&str>,
+) -> BTreeSet<TopicAcl> {
+    let writers = acls.iter().filter(|acl| lets_write(acl) && acl.topics.prefix().is_some());
+    let by_prefix = BTreeSet::from_iter(writers.map(|acl| acl.principal.as_str()));
+    let (mut kept, unsafe_ones): (BTreeSet<_>, BTreeSet<_>) = wide.into_iter().partition(|acl| {
+        acl.topics.prefix().is_none_or(|prefix| listed.contains(prefix))
+            || !by_prefix.contains(acl.principal.as_str()) && !by_prefix.contains(EVERYBODY)
+    });
+    let taken_back = ByPattern::of_acls(&unsafe_ones);
+    let is_uncovered =
+        |acl: &&TopicAcl| taken_back.matching(&acl.topics.name).any(|one| one.principal == acl.principal);
+    kept.extend(denials.iter().filter(is_uncovered).cloned());
+    kept
+}
+
+/// The literal denials with which a side can go from the ACLs that it has `now` to those for `afterwards`, and still let nobody else write.
 pub fn keeping_closed(
     now: &BTreeSet<TopicAcl>,
     afterwards: &BTreeSet<TopicAcl>,
@@ -81,7 +102,7 @@ pub fn keeping_closed(
         };
         has(Permission::Deny) || !has(Permission::Allow)
     });
-    widened(&denials, afterwards, topics)
+    denials
 }
 
 fn common_prefix<'a>(one: &'a str, other: &str) -> &'a str {
@@ -136,12 +157,30 @@ mod tests {
         ) {
             let (now, afterwards) = (&present | &close(&present, &closed, &[]).deny, &present | &grants);
             let topics = [closed, others].concat();
-            let prepared = &afterwards | &keeping_closed(&now, &afterwards, &topics, &[]);
+            let prepared = &afterwards | &widened(&keeping_closed(&now, &afterwards, &topics, &[]), &afterwards, &topics);
             for topic in &topics {
                 for principal in ["User:x", "User:y"] {
                     prop_assert_eq!(may_write(&prepared, principal, topic), may_write(&now, principal, topic));
                 }
             }
+        }
+    }
+
+    #[test]
+    fn a_prefix_is_denied_only_if_no_unlisted_topic_can_be_hit() {
+        let topics = ["shop.orders", "shop.payments"].map(str::to_owned);
+        let by_prefix = BTreeSet::from([allowed(TopicPattern::prefixed("shop."), "User:shop")]);
+        let by_name =
+            BTreeSet::from(topics.each_ref().map(|topic| allowed(TopicPattern::literal(topic), "User:shop")));
+        for (acls, listed, is_widened) in
+            [(&by_prefix, "shop.", true), (&by_prefix, "other", false), (&by_name, "other", true)]
+        {
+            let (literal, listed) = (close(acls, &topics, &[]).deny, BTreeSet::from([listed]));
+            let wide = widened(&literal, acls, &topics);
+            assert_eq!(
+                narrowed(wide.clone(), &literal, acls, &listed),
+                if is_widened { wide } else { literal }
+            );
         }
     }
 

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use strait_client::Cluster;
+use strait_client::{Cluster, ErrorCode};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{self, ClusterAcls, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::{ByPattern, EVERYBODY, Permission, TopicAcl};
-use strait_replicator_flow::denials::{CreatedAcls, await_everywhere, create_acls, delete_acls, deny_others};
+use strait_replicator_flow::denials::{
+    CreatedAcls, authorized_operations, await_everywhere, create_acls, delete_acls, deny_others,
+};
 use strait_replicator_flow::flow::acl_as_request;
 
 use super::acl_changes;
@@ -78,9 +80,7 @@ pub(super) async fn close(
     let mut closing = permissions::close(&known, &topics, &own);
     match how {
         Closing::Lasting => {}
-        Closing::Quick => {
-            closing.deny = permissions::widened(&closing.deny, &known, &all_topics(steps, side).await?)
-        }
+        Closing::Quick => closing.deny = widen(steps, side, &closing.deny, &known).await?,
         Closing::AsBefore => {
             let denials = ByPattern::of_acls(made.all());
             closing
@@ -100,6 +100,31 @@ pub(super) async fn close(
     let still_open =
         closing.still_open(alias).or_else(|| open_to_iam(alias, configuration.clusters.get(alias)));
     Ok(Denied { done: Done { found, has_changed: revoked > 0 || !made.all().is_empty() }, still_open })
+}
+
+/// Few ACLs with the effect of these literal `denials`. A cluster lists only the topics that Strait may describe, so it is asked for an
+/// invented one with each prefix.
+async fn widen(
+    steps: &Steps,
+    side: Side,
+    denials: &BTreeSet<TopicAcl>,
+    acls: &BTreeSet<TopicAcl>,
+) -> Result<BTreeSet<TopicAcl>, NotDone> {
+    const INVENTED: &str = "-strait";
+    let wide = permissions::widened(denials, acls, &all_topics(steps, side).await?);
+    let prefixes = BTreeSet::from_iter(wide.iter().filter_map(|acl| acl.topics.prefix()));
+    if prefixes.is_empty() {
+        return Ok(wide);
+    }
+    let names = Vec::from_iter(prefixes.into_iter().map(|prefix| format!("{prefix}{INVENTED}")));
+    let connection = steps.cluster(side).await?.any_broker().await.map_err(NotDone::not_yet)?;
+    let answer = authorized_operations(&connection, &Vec::from_iter(names.iter().map(String::as_str))).await;
+    let described = answer
+        .iter()
+        .flat_map(|answer| &answer.topics)
+        .filter(|topic| !ErrorCode(topic.error_code).is_authorization());
+    let listed = described.filter_map(|topic| topic.name.as_deref()?.strip_suffix(INVENTED)).collect();
+    Ok(permissions::narrowed(wide, denials, acls, &listed))
 }
 
 /// The topics of a side's last listing, including those that no flow copies.
@@ -222,8 +247,9 @@ async fn grant_behind_denials(
 ) -> Tried {
     let alias = &steps.alias(side)?;
     let own = Vec::from_iter(likely_own_principal(&steps.context.control.configuration(), alias).await);
-    let wide =
-        permissions::keeping_closed(now, &(without_denials | grants), &all_topics(steps, side).await?, &own);
+    let afterwards = without_denials | grants;
+    let denials = permissions::keeping_closed(now, &afterwards, &all_topics(steps, side).await?, &own);
+    let wide = widen(steps, side, &denials, &afterwards).await?;
     made.create(&(&wide - now)).await?;
     made.create(grants).await?;
     let is_replaced = |acl: &&TopicAcl| acl.permission == Permission::Deny && !wide.contains(*acl);
