@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::acl_plan::{ByPattern, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
-use super::{close, denial, lets_write, matcher, writable_names};
+use super::{ANY_HOST, close, denial, lets_write, matcher, writable_names};
 
 type TopicsByPrincipal<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
 
@@ -97,6 +97,7 @@ pub fn keeping_closed(
         let has = |permission| {
             rules.matching(&wanted.topics.name).any(|acl| {
                 acl.permission == permission
+                    && (permission == Permission::Allow || acl.host == ANY_HOST)
                     && (acl.principal == wanted.principal || acl.principal == EVERYBODY)
             })
         };
@@ -182,6 +183,14 @@ mod tests {
                 if is_widened { wide } else { literal }
             );
         }
+    }
+
+    #[test]
+    fn a_denial_for_one_host_closes_nothing_to_the_others() {
+        let orders = || TopicPattern::literal("orders");
+        let of_host = TopicAcl { host: "10.0.0.9".to_owned(), ..denial(orders(), EVERYBODY) };
+        let acls = BTreeSet::from([allowed(orders(), "User:shop"), of_host]);
+        assert_eq!(keeping_closed(&acls, &acls, &["orders".to_owned()], &[]), BTreeSet::new());
     }
 
     #[test]
