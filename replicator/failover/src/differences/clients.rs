@@ -10,6 +10,7 @@ use crate::readiness::{Level, between, counted, expiry, some_of};
 
 /// The name of the difference that a gateway without any instance is. Whoever accepts it says that no client needs the gateway any more.
 pub const GATEWAY_DOWN: &str = "client/gateway";
+pub(super) const PASSWORDS: &str = "unknown/client/passwords";
 const SCRAM: [i8; 2] = [1, 2];
 const ABSENT: Option<&str> = None;
 

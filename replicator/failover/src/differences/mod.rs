@@ -266,12 +266,14 @@ impl Difference {
         matches!(self.state, State::Warning | State::Unknown) && self.accept_with.is_some()
     }
 
-    /// Whether Strait has yet to compare something on which the verdict depends. It measures the lag apart from this list.
+    /// Whether Strait has yet to compare something on which the verdict depends. It measures the lag apart from this list, and can
+    /// never compare a SCRAM password.
     pub fn awaits_comparison(&self) -> bool {
         self.state == State::Unknown
             && self.accept_with.is_none()
             && self.kind.check().is_some()
             && !self.is_compared_elsewhere()
+            && self.name != clients::PASSWORDS
     }
 
     fn is_compared_elsewhere(&self) -> bool {

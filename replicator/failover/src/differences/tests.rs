@@ -253,8 +253,10 @@ fn a_refusal_advises_force_only_if_acceptances_would_not_do() {
 
 #[test]
 fn only_what_this_daemon_will_compare_keeps_the_verdict_unknown() {
-    let cases: [(Fault, bool); 4] = [
+    let cases: [(Fault, bool); 6] = [
         (|_| {}, false),
+        (|facts| _ = log_in(facts, "PLAIN", None), true),
+        (|facts| log_in(facts, "SCRAM-SHA-512", None).scram_users = Ok(shop()), false),
         (|facts| facts.groups.awaits_sync = true, true),
         (|facts| facts.is_synced_elsewhere = true, false),
         (|facts| facts.log_starts = Err("refused".to_owned()), false),
