@@ -116,6 +116,10 @@ impl Brokers {
     /// The address of the `wanted` broker. For a bootstrap connection, or for an id that the cluster lacks, each `turn` gives another
     /// broker.
     pub(crate) fn choose(&self, wanted: Option<i32>, turn: usize) -> Option<String> {
+        // Clients that have waited for the route can be here before the follower is.
+        if self.addresses.borrow().is_empty() {
+            self.number(&BTreeSet::new());
+        }
         let addresses = self.addresses.borrow();
         let any = || addresses.values().nth(turn.checked_rem(addresses.len())?);
         wanted.and_then(|id| addresses.get(&id)).or_else(any).cloned()
