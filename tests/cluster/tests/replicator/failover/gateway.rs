@@ -1,18 +1,25 @@
-//! A gateway's clients are not moved into translated schema ids.
+//! A gateway's clients cross a move, but not into translated schema ids.
 
 use std::fs::{self, File};
 use std::process::{Child, Command};
+use std::sync::mpsc;
+use std::thread;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
+use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer};
+use rdkafka::{Offset, TopicPartitionList};
 use serde_json::json;
-use strait_cluster_tests::strait::Strait;
-use strait_cluster_tests::wait::HANG;
-use strait_cluster_tests::{binary, ports};
+use strait_cluster_tests::kafka::OURS;
+use strait_cluster_tests::strait::{Plan, Strait};
+use strait_cluster_tests::wait::{self, Attempt, HANG};
+use strait_cluster_tests::world::World;
+use strait_cluster_tests::{binary, groups, ports, topic};
 use strait_test_registry::Registry;
 
 use super::moves::refuse;
 use super::pair::Pair;
-use super::site::Authorizer;
+use super::site::{Authorizer, PARTITIONS, Site};
 
 /// A running `strait gateway`.
 pub(super) struct Gateway(Child, u16);
@@ -90,4 +97,42 @@ fn neither_rest_nor_force_moves_clients_into_translated_schema_ids() -> Result<(
     pair.strait.restart()?;
     await_gateway(&mut pair)?;
     refuse(&pair, "west", "east--west has `translate_schema_ids`")
+}
+
+#[test]
+fn a_producer_of_librdkafka_commits_offsets_in_a_transaction_after_a_move() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (Site::start(OURS, Authorizer::None)?, Site::start(OURS, Authorizer::None)?);
+    topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let mut strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    let gateway = Gateway::beside(&strait)?;
+    strait.wait_answer("/v1/flows/east--west/gateway", |gateway| gateway["cluster"] == "east")?;
+    let consumer: BaseConsumer = topic::client(&gateway.address()).set("group.id", "job").create()?;
+    let producer: ThreadedProducer<DefaultProducerContext> =
+        topic::client(&gateway.address()).set("transactional.id", "job").create()?;
+    producer.init_transactions(HANG)?;
+    let commit = |offset| -> Result<()> {
+        let mut offsets = TopicPartitionList::new();
+        offsets.add_partition_offset("orders", 0, Offset::Offset(offset))?;
+        let group = consumer.group_metadata().context("the group's metadata")?;
+        producer.begin_transaction()?;
+        let record = BaseRecord::<str, str>::to("orders").partition(0).payload("order");
+        producer.send(record).map_err(|(error, _)| error)?;
+        producer.flush(HANG)?;
+        // When this call hangs, it ignores its timeout.
+        let (sender, (outcome, sent)) = (producer.clone(), mpsc::channel());
+        thread::spawn(move || drop(outcome.send(sender.send_offsets_to_transaction(&offsets, &group, HANG))));
+        sent.recv_timeout(HANG).context("the producer hangs")??;
+        Ok(producer.commit_transaction(HANG)?)
+    };
+    commit(1)?;
+    let report = strait.operate("east--west", "promote", &json!({ "force": true }))?;
+    ensure!(report["result"] == "passed", "{report:#}");
+    commit(3)?;
+    wait::until("the offset at west", HANG, || {
+        let committed = groups::committed(&west.kafka, "job", &[("orders", 0)])?;
+        ensure!(committed.values().eq(&[3]), "{committed:?}");
+        Ok(Attempt::Done(()))
+    })
 }
