@@ -36,7 +36,7 @@ fn logins_that_do_not_suit_a_gateway_are_reported() {
         "FAILURE  the gateway will not start, because east uses SASL and west does not",
         "Strait presents a client certificate, but the gateway's clients will have none",
         "the brokers use TLS but the gateway does not",
-        "could not test whether the brokers' ids and the ACLs suit the gateway, because east did not answer",
+        "could not test whether the number of brokers and the ACLs suit the gateway, because east did not answer",
     ];
     terminal.expect("check", 3, &found);
 }
