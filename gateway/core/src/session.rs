@@ -33,6 +33,8 @@ const MOST_NOTED_BYTES: usize = 256 << 10;
 const NOTE_BYTES: usize = 64;
 /// A broker that refuses a Produce with `acks=0` closes the connection within this time.
 const UNANSWERED_MS: i64 = 1_000;
+/// By default, librdkafka forgets a coordinator that it has not used for 15 minutes.
+const COORDINATOR_CACHE_MS: i64 = 16 * 60_000;
 
 /// What a session needs to know when it begins.
 #[derive(Clone, Debug)]
@@ -244,14 +246,13 @@ impl Session {
             std::mem::take(&mut self.unanswered.0).into_iter().for_each(|noted| self.note(noted));
             self.note_risk(Risk::NoAcks);
         }
-        let is_recent = incoming.key() == ApiKey::PRODUCE && self.follows_switch();
+        let is_recent = incoming.key() == ApiKey::PRODUCE && self.since_switch_ms() < SEQUENCES_MS;
         self.overtaking = is_recent.then(BTreeSet::new);
         if is_recent { translate::early_batches(incoming, self) } else { Ok(Vec::new()) }
     }
 
-    /// Whether clients may still be repeating what they had begun before the last switch.
-    fn follows_switch(&self) -> bool {
-        self.now_ms.saturating_sub(self.route.arrival.sequences_at_ms) < SEQUENCES_MS
+    fn since_switch_ms(&self) -> i64 {
+        self.now_ms.saturating_sub(self.route.arrival.sequences_at_ms)
     }
 
     /// The tails that the caller must read before it passes on the request that has arrived.
@@ -289,7 +290,9 @@ impl Session {
     /// for ever to send a transaction's offsets on one that it has given up (its issue 5511). It looks for the group's coordinator again
     /// only when another connection opens or closes. If it was merely slow, it reconnects.
     pub fn may_be_stuck(&self) -> bool {
-        self.library == Library::Librdkafka && self.has_added_offsets && self.follows_switch()
+        self.library == Library::Librdkafka
+            && self.has_added_offsets
+            && self.since_switch_ms() < COORDINATOR_CACHE_MS
     }
 
     /// What the client has used for the first time since the last call.

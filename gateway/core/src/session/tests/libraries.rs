@@ -31,11 +31,12 @@ fn only_librdkafka_may_be_stuck_and_only_between_its_offsets_and_the_end_of_its_
         exchange(&mut session, &request, 0, &Default::default());
         let (other, end) =
             (frame_of(&MetadataRequest::default(), 12), frame_of(&EndTxnRequest::default(), 1));
-        let stuck = [(other.clone(), 0), (other, SEQUENCES_MS), (end, 0)].map(|(frame, now_ms)| {
-            let incoming = session.read(frame).expect("a request");
-            session.on_arrival(&incoming, now_ms).expect("a request");
-            session.may_be_stuck()
-        });
+        let stuck =
+            [(other.clone(), 15 * 60_000), (other, COORDINATOR_CACHE_MS), (end, 0)].map(|(frame, now_ms)| {
+                let incoming = session.read(frame).expect("a request");
+                session.on_arrival(&incoming, now_ms).expect("a request");
+                session.may_be_stuck()
+            });
         assert_eq!(stuck, [expected, false, false], "{library}");
     }
 }
