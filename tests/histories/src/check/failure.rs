@@ -125,6 +125,8 @@ pub(crate) enum Symptom {
     ProducerDoubled,
     /// The same after such a fault.
     ResentBatchDoubled,
+    /// The cluster to which a batch was sent again has it once. The old cluster has its copy beside the original, which was never copied.
+    UnsentOriginalStayed,
     /// A gateway's consumer never got a record that the active cluster has.
     ConsumerSkipped,
     PartialTransaction,

@@ -79,7 +79,7 @@ fn may_stray(facts: &Facts, sent: &Sent, arrival: Arrival) -> bool {
     is_late || is_split_off(facts, arrival)
 }
 
-/// The new cluster cannot recognize the retry of a batch that the old one has appended without the producer's knowledge.
+/// Whether the old cluster may have appended the batch without the producer's knowledge, so that it was sent again after a switch.
 fn may_be_doubled(facts: &Facts, sent: &Sent) -> bool {
     let [first, .., last] = sent.arrivals[..] else { return false };
     let is_explained = |one: &Arrival| {
@@ -168,6 +168,13 @@ fn reordered(facts: &Facts) -> Option<Failure> {
     })
 }
 
+/// Whether the record was last sent to the other cluster than that of this log, and is there only once.
+fn is_once_where_resent(facts: &Facts, log: &LogId, id: RecordId, sent: &Sent) -> bool {
+    let other = sent.arrivals.last().map(|last| last.site).filter(|site| *site != log.site);
+    let other = other.and_then(|site| facts.logs.get(&LogId { site, ..log.clone() }));
+    other.is_some_and(|other| other.records().filter(|one| *one == id).count() == 1)
+}
+
 fn doubled(facts: &Facts) -> Vec<Failure> {
     let mut found = BTreeMap::new();
     for (log_id, log) in active_logs(facts) {
@@ -179,6 +186,7 @@ fn doubled(facts: &Facts) -> Vec<Failure> {
         {
             let symptom = match may_be_doubled(facts, sent) {
                 true if sent.arrivals.iter().any(|one| is_split_off(facts, *one)) => continue,
+                true if is_once_where_resent(facts, log_id, id, sent) => Symptom::UnsentOriginalStayed,
                 true => Symptom::ResentBatchDoubled,
                 false => Symptom::ProducerDoubled,
             };

@@ -144,6 +144,21 @@ fn a_batch_that_is_doubled_after_a_lost_response_or_a_failover_has_its_own_sympt
 }
 
 #[test]
+fn an_original_that_was_never_copied_is_told_from_a_batch_that_the_gateway_has_doubled() {
+    for (copies, expected) in [(1, Symptom::UnsentOriginalStayed), (2, Symptom::ResentBatchDoubled)] {
+        let mut facts = switched(Operation::Failover);
+        let id = send(&mut facts, 5);
+        arrive(&mut facts, id, East, 5, 3);
+        acknowledge(&mut facts, id, West, LATER, 4);
+        set_log(&mut facts, West, 0, &[0, 1, 2, id, id][..3 + copies]);
+        set_log(&mut facts, East, 0, &[0, 1, 2, id, id]);
+        facts.topics.get_mut(&Topic::Orders).expect("the topic").producers_at = East;
+        facts.gateways.named_clusters.clear();
+        assert_eq!(found(&facts), [expected]);
+    }
+}
+
+#[test]
 fn no_fault_doubles_a_batch_without_a_switch() {
     let mut facts = switched(Operation::Failover);
     let id = send(&mut facts, LATER);
