@@ -9,6 +9,8 @@ use super::*;
 
 /// The seeds from this one on are drawn here.
 pub(super) const FIRST_SEED: u64 = 10_000_000;
+/// The seeds from this one on also have static members and the job. None has members of KIP-848, which a planned move makes rejoin.
+const MORE_CLIENTS_FROM: u64 = 11_000_000;
 /// The only configured flow.
 pub(crate) const GATEWAY_FLOW: Pair = Pair { source: Site::East, target: Site::West };
 /// The topics that the gateway's clients use.
@@ -136,6 +138,7 @@ struct Drawer {
 
 pub(super) fn draw(seed: u64) -> History {
     let mut random = Rng::with_seed(seed);
+    let [is_static, has_job] = [2, 3].map(|n| seed >= MORE_CLIENTS_FROM && seed.is_multiple_of(n));
     let gateways = Gateways {
         instances: weighted(&mut random, &[(3, 1), (5, 2), (2, 3)]),
         round_trip_ms: pick(&mut random, &[2, 10, 40]),
@@ -143,8 +146,8 @@ pub(super) fn draw(seed: u64) -> History {
         idempotent_producers: random.usize(1..=2),
         members: random.usize(1..=2),
         has_consumer_without_group: random.u8(..3) == 0,
-        kind_of_members: Members::Dynamic,
-        has_job: false,
+        kind_of_members: if is_static { Members::Static } else { Members::Dynamic },
+        has_job,
     };
     let setup = Setup {
         flows: vec![Flow {
