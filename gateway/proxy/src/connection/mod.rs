@@ -187,7 +187,8 @@ impl Accepted<'_> {
         }
     }
 
-    /// A client that is turned away again and again is logged only once.
+    /// A client that is turned away again and again is logged only once. Every failed login is logged, as in Kafka, because the next one
+    /// may be for another user.
     pub(crate) fn report(&self, Closed(closed): Closed, client_id: &str) {
         let Some((reason, detail)) = closed else { return };
         self.instance.counters.on_closed(reason);
@@ -202,6 +203,7 @@ impl Accepted<'_> {
                     format!("{client_id} at {address}")
                 };
                 lock(&self.instance.clients).refusals.note(&client, (reason.into(), &detail), unix_ms())
+                    || reason == Reason::Login
             }
         };
         match is_news {
