@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::Identity;
-use strait_replicator_core::copy::{PartitionState, deletion_obstacle};
+use strait_replicator_core::copy::{PartitionLedger, PartitionState, StateName, deletion_obstacle};
 use strait_replicator_core::group::{ByPartition, Translated};
 use strait_wire::batch::{Entry, closed_batches};
 use tokio::sync::Mutex;
@@ -53,6 +53,16 @@ impl CopiedPartition {
             && self.is_end_followed
             && !self.is_paused
             && (self.source.begin..=self.source.high_watermark).contains(&position)
+    }
+
+    /// Offsets can be equal again only after a recopy or a restore has removed the copies of an earlier topic of this name.
+    fn deletion_obstacle(&self, ledger: &PartitionLedger) -> Option<&'static str> {
+        let is_replaced = self.has_equal_offsets();
+        let mut present = PartitionLedger::default();
+        for loss in ledger.losses().filter(|loss| !is_replaced || loss.reason != StateName::Recreated) {
+            present.add(loss, 0);
+        }
+        deletion_obstacle(self.replicator.position().outlives_source, &present)
     }
 
     fn has_equal_offsets(&self) -> bool {
@@ -137,10 +147,9 @@ impl CopyTask {
         };
         let Some(copied) = self.copied[index].as_mut().filter(is_unchanged) else { return Ok(None) };
         let name = &copied.assignment.name;
-        let position = copied.replicator.position();
         self.context
             .losses
-            .with_ledger(name, |ledger| deletion_obstacle(position.outlives_source, ledger))
+            .with_ledger(name, |ledger| copied.deletion_obstacle(ledger))
             .map_or(Ok(()), Err)?;
         let Some(delay_ms) = self.context.flow.deletion_delay_ms(&name.topic) else { return Ok(None) };
         // The offset map begins behind the log start if the copy did, and then the remote partition has nothing to delete yet.
