@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use strait_client::ConnectionError;
 use strait_failover::Place;
 use strait_replicator_core::copy::{
     Abilities, Identity, LARGE_HOLE, Outgoing, Round, RoundOutcome, SameOffsetRules, Sequence,
@@ -10,7 +11,7 @@ use strait_replicator_core::copy::{
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::same_offsets::{offset_rules, send_round, stored_codec};
 use strait_replicator_flow::partition_reader::PartitionReader;
-use strait_wire::error_code::ErrorCode;
+use strait_wire::error_code::{ErrorClass, ErrorCode};
 
 use super::super::outcome::NotDone;
 use super::super::progress::Leg;
@@ -98,8 +99,11 @@ impl<'a> Gaps<'a> {
         match filled {
             Ok(()) => Ok(true),
             Err(Unfilled::Overtaken) => Ok(false),
-            // Such a flow has never needed the permissions, and its applications cannot rely on offsets.
-            Err(Unfilled::Refused(code)) if code.is_authorization() && !flow.keeps_offsets(topic) => {
+            // Such a flow has never needed these requests, and its applications cannot rely on offsets.
+            Err(Unfilled::Refused(code))
+                if (code.is_authorization() || code.class() == ErrorClass::Fatal)
+                    && !flow.keeps_offsets(topic) =>
+            {
                 Ok(false)
             }
             Err(Unfilled::Refused(code)) => Err(NotDone::lasting(format!(
@@ -176,7 +180,12 @@ impl<'a> Gaps<'a> {
         let leader = self.active.known_leader().await.ok_or_else(|| failed(&"it has no leader"))?;
         let connection = source.connection_to(leader.id).await.map_err(|error| failed(&error))?;
         let sent = send_round(&connection, self.identity.for_markers(), &[(self.place.clone(), round)]);
-        let outcomes = sent.map_err(|error| failed(&error))?.await.map_err(|error| failed(&error))?;
+        let outcomes = match sent {
+            Err(ConnectionError::Unsupported(_)) => {
+                return Err(Unfilled::Refused(ErrorCode::UNSUPPORTED_VERSION));
+            }
+            sent => sent.map_err(|error| failed(&error))?.await.map_err(|error| failed(&error))?,
+        };
         match outcomes.first() {
             Some(RoundOutcome::Ended { log_end }) if *log_end == expected_end => Ok(()),
             Some(RoundOutcome::Ended { .. }) => Err(Unfilled::Overtaken),
