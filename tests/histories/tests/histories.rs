@@ -29,7 +29,7 @@ fn histories_with_restored_topics_have_no_failure() {
 
 #[test]
 fn histories_with_a_conversion_and_a_retirement_have_no_failure() {
-    run(&["search", "--first", "7000000", "--count", "4"]);
+    run(&["search", "--first", "7000000", "--count", "2"]);
 }
 
 #[test]

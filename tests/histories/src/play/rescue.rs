@@ -45,8 +45,15 @@ impl Before {
     pub(super) async fn judge_offsets(&self, stage: &Stage, renumbered: usize) -> Option<Failure> {
         let logs = logs_at(stage, self.flow.source, |name| Topic::named(name) == Some(self.topic)).await?;
         let facts = stage.facts();
+        // With translated offsets, the clusters need not allow markers, and a way back has no map of the earlier records.
+        let obstacles = [
+            Circumstance::Move,
+            Circumstance::Damage,
+            Circumstance::MissingCalls,
+            Circumstance::OpenByDefault,
+        ];
         let knows_all =
-            |flow: &Flow| flow.keeps_offsets() || facts.moved.is_empty() && !facts.has(Circumstance::Damage);
+            |flow: &Flow| flow.keeps_offsets() || !obstacles.into_iter().any(|one| facts.has(one));
         let must_keep =
             facts.topics[&self.topic].deleted.is_some() && facts.setup.flows.iter().all(knows_all);
         check_restored_offsets(&facts, &logs, if must_keep { 0 } else { renumbered })

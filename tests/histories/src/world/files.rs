@@ -145,7 +145,7 @@ pub(super) fn broker_properties(
     if setup.expires_producers_soon {
         properties.push(("producer.id.expiration.check.interval.ms", "5000".to_owned()));
     }
-    if site != Site::East {
+    if site != Site::East && setup.sites().contains(&site) {
         properties.push(("message.max.bytes", LARGEST_BATCH_BYTES.to_string()));
     }
     if let Some(gateways) = setup.gateways.filter(|_| site == Site::West) {
