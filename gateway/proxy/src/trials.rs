@@ -157,9 +157,9 @@ impl Trials<'_> {
                 }
             }
             Means::Certificate => {
-                // With TLS 1.3, a client learns only from a closed connection that its certificate was refused.
+                // With TLS 1.3, a broker may close the connection before its alert has been read.
                 let is_refusal = |error: &ConnectionError| {
-                    matches!(error, ConnectionError::Tls { .. } | ConnectionError::Closed { .. })
+                    matches!(error, ConnectionError::Unauthorized { .. } | ConnectionError::Closed { .. })
                 };
                 let at = async |side| self.log_in(side, &self.config_of(side, None), is_refusal).await;
                 self.note_active(login.clone(), at(self.active).await);
