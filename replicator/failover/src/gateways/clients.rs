@@ -59,8 +59,8 @@ pub struct Clients {
 
 /// The start of a text that a client or a broker has chosen, without the characters that JSON would escape.
 pub(super) fn shortened(text: &str, bytes: usize) -> String {
-    text[..text.floor_char_boundary(bytes)]
-        .replace(|one: char| one.is_control() || one == '"' || one == '\\', "?")
+    let start = text[..text.floor_char_boundary(bytes)].replace('"', "'");
+    start.replace(|one: char| one.is_control() || one == '\\', "?")
 }
 
 impl Login {
