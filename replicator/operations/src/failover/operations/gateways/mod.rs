@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strait_client::Cluster;
-use strait_failover::gateways::{Directive, Phase, Usage};
+use strait_failover::gateways::{Arrival, Directive, Phase, Usage};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::placement::Placement;
 use strait_failover::report::{Findings, GroupMove};
@@ -275,6 +275,7 @@ impl<'a> GatewaySteps<'a> {
     }
 
     pub(super) async fn switch(&self) -> Tried {
+        let before = self.directives.last_arrival().unwrap_or_default();
         let directive = self.serve_at_destination(&self.steps.placement()?).await?;
         let found =
             format!("the gateway forwards to {} in term {}", directive.cluster, directive.term.number());
@@ -284,7 +285,7 @@ impl<'a> GatewaySteps<'a> {
         self.steps.seating.stop().await;
         // An instance that has yet to switch still forwards heartbeats, and its clients would rejoin if their members were gone.
         let confirmed = self.directives.await_confirmations(&directive, PATIENCE).await;
-        self.remove_old_members().await;
+        self.remove_old_members(&before).await;
         changed(confirmed.map_or_else(|missing| format!("{found}, but {missing}"), |()| found.clone()))
     }
 
@@ -349,13 +350,21 @@ impl<'a> GatewaySteps<'a> {
         self.await_removal(side, removed).await;
     }
 
-    /// The same after a planned switch, at which the instances have passed each held LeaveGroup on to the old cluster.
-    async fn remove_old_members(&self) {
+    /// The same after a planned switch, at which the instances have passed each held LeaveGroup on to the old cluster. Members that connect
+    /// directly would rejoin there unnoticed, so they stay for the move to wait for. `before` is the arrival of the term that has ended.
+    async fn remove_old_members(&self, before: &Arrival) {
         let removed = async {
             let Groups { old, new, usage, .. } = self.groups().await?;
-            let at_old = members::of(&old, &Vec::from_iter(usage.groups.keys().cloned()))
+            let mut at_old = members::of(&old, &Vec::from_iter(usage.groups.keys().cloned()))
                 .await
                 .map_err(NotDone::not_yet)?;
+            if usage.overflowed_at_ms.is_none() {
+                let seats =
+                    BTreeSet::from_iter(before.seats.values().flat_map(|seats| seats.members.values()));
+                for members in at_old.values_mut() {
+                    members.retain_known(|id| usage.members.contains_key(id) || seats.contains(id));
+                }
+            }
             let freed = self.steps.seating.free_seats(&new, &at_old).await;
             members::remove_listed(&old, at_old).await.and(freed).map_err(NotDone::not_yet)
         };

@@ -45,6 +45,17 @@ impl Members {
         matches!(self, Self::Classic(group) if group.state != "Stable")
     }
 
+    /// Leaves out the members that connect directly. The gateway learns the id of a member only when its rebalance ends.
+    pub(crate) fn retain_known(&mut self, is_known: impl Fn(&String) -> bool) {
+        if self.is_rebalancing() {
+            return;
+        }
+        match self {
+            Self::Classic(group) => group.members.retain(|member| is_known(&member.member_id)),
+            Self::Consumer(members) => members.retain(|member| is_known(&member.member_id)),
+        }
+    }
+
     pub(super) fn client_ids(&self) -> Vec<String> {
         match self {
             Self::Classic(group) => group.members.iter().map(|member| member.client_id.clone()).collect(),
