@@ -157,6 +157,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         (schemas.missing, schemas.first_conflict) = (2, Some("id 7".to_owned()));
     }),
     (GATEWAY_DOWN, Blocking, true, "stopped or silent", |facts| gateway(facts).instances = 0),
+    (OPEN_TRANSACTIONS, LeftOut, true, "stays open", |facts| gateway(facts).has_transactional_ids = true),
     ("client/group/billing", Blocking, false, "does not sync", |facts| gateway(facts).unsynced_groups.push("billing".to_owned())),
     ("client/login/PLAIN/shop", Blocking, true, "west refuses the login of shop with PLAIN (no)", |facts| {
         log_in(facts, "PLAIN", Some(Trial::Refused("no".to_owned())));

@@ -7,7 +7,7 @@ use crate::readiness::facts::Facts;
 pub const OPEN_TRANSACTIONS: &str = "transaction/open";
 
 pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
-    if matches!(facts.gateway, Some(Ok(_))) {
+    if matches!(&facts.gateway, Some(Ok(gateway)) if gateway.has_transactional_ids) {
         let text = "a transaction of the gateway's clients that stays open cannot move, so either it or a planned move is aborted";
         found.push(
             Difference::new(Kind::Transaction, &["open"], State::LeftOut, text.to_owned())

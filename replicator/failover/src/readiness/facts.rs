@@ -146,6 +146,7 @@ pub struct GatewayFacts {
     pub bypassing_members: Known<BTreeMap<String, Vec<String>>>,
     /// Those of all running instances.
     pub certificates: BTreeSet<Certificate>,
+    pub has_transactional_ids: bool,
     /// Some names are not known.
     pub has_overflowed: bool,
     pub next_term: u64,

@@ -731,6 +731,7 @@ pub(crate) fn gateway(facts: &mut Facts) -> &mut facts::GatewayFacts {
         scram_users: Ok(Default::default()),
         bypassing_members: Ok(Default::default()),
         certificates: Default::default(),
+        has_transactional_ids: false,
         has_overflowed: false,
         next_term: 1,
     };

@@ -69,6 +69,7 @@ pub(super) async fn look(
         scram_users,
         bypassing_members,
         certificates: known.reporting().flat_map(|one| one.certificates.clone()).collect(),
+        has_transactional_ids: !usage.transactional_ids.is_empty(),
         has_overflowed: usage.overflowed_at_ms.is_some(),
         next_term: term.max(gateway.term).saturating_add(1),
     }))
