@@ -4,6 +4,8 @@
 mod applications;
 // ACLs that were changed while clients were away.
 mod changes;
+// The requests that delete many ACLs.
+mod deletion;
 // Topics that are open to everybody until a move gives them an ACL.
 mod first_acls;
 // Rights and logins that do not move.
@@ -19,6 +21,7 @@ use strait_replicator_core::acl_plan::{
 
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 pub use changes::{AclChanges, Reconciliation, lacking};
+pub use deletion::{Deletion, deletions};
 pub use first_acls::FirstAcls;
 pub use left_behind::{Login, Right, topic_acls_only_at};
 pub use wide::{is_wide, keeping_closed, narrowed, widened};

@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::{Acl, Cluster};
+use strait_client::{Acl, Cluster, ErrorCode};
 use strait_replicator_core::acl_plan::{AclOrigin, Permission, TopicAcl};
 use strait_replicator_core::state_record::{Key, State, Value};
+use strait_wire::message::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 
 use super::AclError;
 use crate::acl_request::as_request;
@@ -102,6 +103,46 @@ impl CreatedAcls {
         }
         self.made.retain(|acl| !is_unwanted(acl));
         Ok(gone.len())
+    }
+
+    /// Deletes ACLs that differ only in the name of their pattern, with one filter. If somebody has just created another one like them,
+    /// it is created again.
+    pub async fn delete_alike(&mut self, acls: &BTreeSet<TopicAcl>) -> Result<(), AclError> {
+        let Some(like) = acls.first().map(as_request) else { return Ok(()) };
+        let filter = DeleteAclsFilter {
+            resource_type_filter: like.resource_type,
+            resource_name_filter: None,
+            pattern_type_filter: like.pattern_type,
+            principal_filter: Some(like.principal.clone()),
+            host_filter: Some(like.host.clone()),
+            operation: like.operation,
+            permission_type: like.permission,
+        };
+        let connection = self.cluster.any_broker().await.map_err(|error| AclError::at(&self.alias, error))?;
+        let response = connection.call(&DeleteAclsRequest { filters: vec![filter] }).await;
+        let results = response.map_err(|error| AclError::at(&self.alias, error))?.filter_results;
+        let (deleted, names) = (
+            results.iter().flat_map(|result| &result.matching_acls),
+            BTreeSet::from_iter(acls.iter().map(|acl| &acl.topics.name)),
+        );
+        let others = deleted.clone().filter(|acl| !names.contains(&acl.resource_name));
+        let others = Vec::from_iter(
+            others.map(|acl| Acl { resource_name: acl.resource_name.clone(), ..like.clone() }),
+        );
+        let mut codes =
+            results.iter().map(|result| result.error_code).chain(deleted.map(|acl| acl.error_code));
+        let refusal = codes.find(|code| *code != 0).map(ErrorCode);
+        create_acls(&self.cluster, &self.alias, &others).await?;
+        if let Some(code) = refusal {
+            return Err(AclError::at(&self.alias, format!("failed to delete ACLs: {code}")));
+        }
+        for some in Vec::from_iter(acls.iter().cloned()).chunks(ACLS_AT_ONCE) {
+            self.forget(some).await?;
+        }
+        for acl in acls {
+            self.made.remove(acl);
+        }
+        Ok(())
     }
 
     async fn forget(&self, acls: &[TopicAcl]) -> Result<(), AclError> {

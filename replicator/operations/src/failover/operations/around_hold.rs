@@ -27,6 +27,9 @@ impl Steps {
             true => writes::open(self, left.other(), Opening::Ahead, findings).await?,
             false => unchanged(format!("{} gets its ACLs when it opens", self.alias(left.other())?))?,
         };
+        if self.asked.options.deny_writes {
+            writes::prepare_closing(self, left).await?;
+        }
         let closed = with_schemas(granted, self.close_schemas(left, &self.asked, findings).await)?;
         let copied = with_schemas(closed, self.copy_schemas(left, self.asked.options.force, findings).await)?;
         if left == Side::Source {

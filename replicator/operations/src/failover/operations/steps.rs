@@ -26,6 +26,7 @@ use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
 use super::seating::Seating;
+use super::writes::WideDenials;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, narrowed};
@@ -72,6 +73,7 @@ pub(super) struct Steps {
     pub(super) roll: Roll,
     pub(super) seating: Seating,
     pub(super) successors: Successors,
+    pub(super) wide_denials: Mutex<Option<WideDenials>>,
     /// The transactional ids of the gateway's clients whose transactions this move has aborted.
     pub(super) aborted_transactions: Mutex<BTreeSet<String>>,
 }
@@ -102,6 +104,7 @@ impl Steps {
             roll: Roll::default(),
             seating: Seating::default(),
             successors: Successors::default(),
+            wide_denials: Mutex::default(),
             aborted_transactions: Mutex::default(),
         }
     }

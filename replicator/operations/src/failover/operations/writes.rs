@@ -1,16 +1,18 @@
 //! Closes and opens a side for the writes of applications, by ACLs.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use strait_client::{Cluster, ErrorCode};
 use strait_failover::operation::{OperationKind, Side};
-use strait_failover::permissions::{self, ClusterAcls, FirstAcls, Reconciliation};
+use strait_failover::permissions::{self, ClusterAcls, Deletion, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::{ByPattern, EVERYBODY, Permission, TopicAcl};
 use strait_replicator_flow::denials::{
     CreatedAcls, authorized_operations, await_everywhere, create_acls, delete_acls, deny_others,
 };
 use strait_replicator_flow::flow::acl_as_request;
+use tokio::time::Instant;
 
 use super::acl_changes;
 use super::grants::{Needs, read_acls};
@@ -20,8 +22,14 @@ use super::producer_ids;
 use super::steps::Steps;
 use crate::failover::cluster_acls::{self, likely_own_principal, open_to_iam};
 
-/// Kafka's controller scans all ACLs for each one that it deletes, so one attempt to prepare a side deletes at most this many.
-const DELETED_AT_ONCE: usize = 5_000;
+/// How long one attempt to prepare a side deletes ACLs, before it reports its progress.
+const DELETION_LIMIT: Duration = Duration::from_secs(15);
+
+/// The wide denials for a side, with the ACLs, the closed topics and all topics for which they were worked out.
+pub(super) struct WideDenials {
+    facts: (BTreeSet<TopicAcl>, Vec<String>, Vec<String>),
+    denials: BTreeSet<TopicAcl>,
+}
 
 /// How a side is closed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,10 +85,13 @@ pub(super) async fn close(
     let topics = steps.topics_with_absent(side, &permissions::writable_names(&known)).await?;
     let configuration = steps.context.control.configuration();
     let own = Vec::from_iter(likely_own_principal(&configuration, alias).await);
-    let mut closing = permissions::close(&known, &topics, &own);
+    let mut closing = match how {
+        Closing::Quick => permissions::Closing::of_open_topics(&known, &topics),
+        Closing::Lasting | Closing::AsBefore => permissions::close(&known, &topics, &own),
+    };
     match how {
         Closing::Lasting => {}
-        Closing::Quick => closing.deny = widen(steps, side, &closing.deny, &known).await?,
+        Closing::Quick => closing.deny = wide_denials(steps, side, &known, &topics).await?,
         Closing::AsBefore => {
             let denials = ByPattern::of_acls(made.all());
             closing
@@ -100,6 +111,35 @@ pub(super) async fn close(
     let still_open =
         closing.still_open(alias).or_else(|| open_to_iam(alias, configuration.clusters.get(alias)));
     Ok(Denied { done: Done { found, has_changed: revoked > 0 || !made.all().is_empty() }, still_open })
+}
+
+/// Works out the ACLs for [`Closing::Quick`], so that clients wait for that only if topics or ACLs have changed since.
+pub(super) async fn prepare_closing(steps: &Steps, side: Side) -> Result<(), NotDone> {
+    let Some(ClusterAcls { of_topics, .. }) =
+        read_acls(&steps.cluster(side).await?, &steps.alias(side)?).await?
+    else {
+        return Ok(());
+    };
+    let topics = steps.topics_with_absent(side, &permissions::writable_names(&of_topics)).await?;
+    wide_denials(steps, side, &of_topics, &topics).await.map(drop)
+}
+
+async fn wide_denials(
+    steps: &Steps,
+    side: Side,
+    acls: &BTreeSet<TopicAcl>,
+    topics: &[String],
+) -> Result<BTreeSet<TopicAcl>, NotDone> {
+    let facts = (acls.clone(), topics.to_vec(), all_topics(steps, side).await?);
+    let mut known = steps.wide_denials.lock().await;
+    if let Some(known) = known.as_ref().filter(|known| known.facts == facts) {
+        return Ok(known.denials.clone());
+    }
+    let own = Vec::from_iter(
+        likely_own_principal(&steps.context.control.configuration(), &steps.alias(side)?).await,
+    );
+    let denials = widen(steps, side, &permissions::close(acls, topics, &own).deny, acls).await?;
+    Ok(known.insert(WideDenials { facts, denials }).denials.clone())
 }
 
 /// Few ACLs with the effect of these literal `denials`. A cluster lists only the topics that Strait may describe, so it is asked for an
@@ -252,14 +292,23 @@ async fn grant_behind_denials(
     let wide = widen(steps, side, &denials, &afterwards).await?;
     made.create(&(&wide - now)).await?;
     made.create(grants).await?;
-    let is_replaced = |acl: &&TopicAcl| acl.permission == Permission::Deny && !wide.contains(*acl);
-    let some = BTreeSet::from_iter(made.all().iter().filter(is_replaced).take(DELETED_AT_ONCE).cloned());
-    made.delete(|acl| some.contains(acl)).await?;
-    match made.all().iter().filter(is_replaced).count() {
-        0 => changed(format!("{alias} has the applications' ACLs, and {} ACLs keep it closed", wide.len())),
-        left => Err(NotDone::not_yet(format!("{left} ACLs are still to be deleted at {alias}"))
-            .at(i64::from(u32::MAX).saturating_sub_unsigned(left as u64))),
+    let replaced = BTreeSet::from_iter(
+        made.all().difference(&wide).filter(|acl| acl.permission == Permission::Deny).cloned(),
+    );
+    let (began, mut left) = (Instant::now(), replaced.len());
+    for deletion in permissions::deletions(&replaced, now.difference(&replaced).chain(&wide)) {
+        if began.elapsed() >= DELETION_LIMIT {
+            let progress = i64::from(u32::MAX).saturating_sub_unsigned(left as u64);
+            return Err(
+                NotDone::not_yet(format!("{left} ACLs are still to be deleted at {alias}")).at(progress)
+            );
+        }
+        left -= match deletion {
+            Deletion::AllAlike(acls) => made.delete_alike(&acls).await.map(|()| acls.len())?,
+            Deletion::OneByOne(acls) => made.delete(|acl| acls.contains(acl)).await?,
+        };
     }
+    changed(format!("{alias} has the applications' ACLs, and {} ACLs keep it closed", wide.len()))
 }
 
 fn lacks_writers(acls: &ClusterAcls, topics: &[String]) -> bool {
