@@ -12,9 +12,8 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
 
-use super::FailoverContext;
-use super::readiness::acceptances;
 use super::way_back::selection_of;
+use super::{FailoverContext, acceptances};
 
 /// The default of `groups_exclude` has this pattern, as in MirrorMaker 2, because the offsets of such a group are useless once it has ended.
 const CONSOLE_CONSUMERS: &str = "console-consumer-.*";

@@ -1,6 +1,8 @@
 //! Failover with I/O: what the rules of `strait-failover` need to know is asked of both clusters, and what they decide is done. All of
 //! it runs on one thread beside the flows.
 
+// The differences that a person has accepted.
+mod acceptances;
 // What is kept for an audit.
 mod archive;
 // Records that drills write.
@@ -15,6 +17,8 @@ pub mod drills;
 pub mod history;
 // Programs of the user that move clients.
 mod hooks;
+// The members of groups.
+mod members;
 // Moves, and the reconciler that carries them out.
 pub mod operations;
 // What both clusters store about their pair.

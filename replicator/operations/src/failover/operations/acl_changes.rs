@@ -243,7 +243,7 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
     let (configs, acls) =
         tokio::join!(producer_configs::store_due(context, leg), store_changes(operations, leg, record));
     let first_copies = crate::failover::first_copies::store(context, &id).await.map_err(NotDone::not_yet);
-    acls.and(configs).and(first_copies).and(super::recopy::own_configs::store(context, leg).await)
+    acls.and(configs).and(first_copies).and(super::own_configs::store(context, leg).await)
 }
 
 async fn store_changes(

@@ -9,8 +9,8 @@ use strait_failover::report::Findings;
 use super::group_commit::commit;
 use super::outcome::NotDone;
 use super::progress::{Offsets, available_ends, listed};
-use super::seating::members;
 use super::steps::Steps;
+use crate::failover::members;
 
 /// Rewinds the groups of a source that has returned. A move back replaces only the offsets that a group also has at the target.
 pub(super) async fn rewind_at_source(steps: &Steps, intact_until: &Offsets) -> Result<(), NotDone> {

@@ -94,6 +94,10 @@ mod other_copies;
 mod outcome;
 // What each action does.
 mod perform;
+// The configs that only the active side has.
+mod own_configs;
+// The producers that succeed those of a gateway.
+mod successors;
 // The dry run.
 mod plan;
 // Records that are read at one place and produced at another.
@@ -188,7 +192,6 @@ pub(super) use progress::Leg;
 pub use recopy::Recopied;
 pub use request::{Asked, OperationError};
 pub use retirement::Retirement;
-pub(super) use seating::members;
 use source_growth::SourceGrowth;
 pub use whereabouts::Whereabouts;
 

@@ -10,6 +10,7 @@ use strait_failover::placement::Placement;
 use strait_failover::scale::Scale;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
+use strait_replicator_core::acl_plan::TopicAcl;
 use strait_replicator_core::group::landing::Landing;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
@@ -19,20 +20,25 @@ use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 
 use super::directives::Roll;
-use super::gateways::Successors;
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, application_topics, remote_set, selection_of};
 use super::seating::Seating;
-use super::writes::WideDenials;
+use super::successors::Successors;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, narrowed};
 
 /// How long a request waits for the lists of topics.
 pub(super) const LISTING_LIMIT: Duration = Duration::from_secs(5);
+
+/// The wide denials for a side, with the ACLs, the closed topics and all topics for which they were worked out.
+pub(super) struct WideDenials {
+    pub(super) facts: (BTreeSet<TopicAcl>, Vec<String>, Vec<String>),
+    pub(super) denials: BTreeSet<TopicAcl>,
+}
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {

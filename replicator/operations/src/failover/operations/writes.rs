@@ -19,17 +19,11 @@ use super::grants::{Needs, read_acls};
 use super::outcome::{Done, NotDone, Tried, changed};
 use super::own_access::keep_access;
 use super::producer_ids;
-use super::steps::Steps;
+use super::steps::{Steps, WideDenials};
 use crate::failover::cluster_acls::{self, likely_own_principal, open_to_iam};
 
 /// How long one attempt to prepare a side deletes ACLs, before it reports its progress.
 const DELETION_LIMIT: Duration = Duration::from_secs(15);
-
-/// The wide denials for a side, with the ACLs, the closed topics and all topics for which they were worked out.
-pub(super) struct WideDenials {
-    facts: (BTreeSet<TopicAcl>, Vec<String>, Vec<String>),
-    denials: BTreeSet<TopicAcl>,
-}
 
 /// How a side is closed.
 #[derive(Clone, Copy, PartialEq, Eq)]

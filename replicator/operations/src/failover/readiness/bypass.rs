@@ -13,7 +13,7 @@ use strait_replicator_flow::configuration::Flow;
 use super::clusters::Clusters;
 use crate::failover::FailoverContext;
 use crate::failover::gateway::{KnownGateway, synced_groups};
-use crate::failover::operations::members::{self, Members};
+use crate::failover::members::{self, Members};
 use crate::wait::Wait;
 
 /// An instance stores a new member with its next renewal, which the daemon then has to read.

@@ -20,11 +20,11 @@ use super::history::KeptHistory;
 use super::open_transactions::OpenTransactions;
 use super::selection::{self, CompiledSelection};
 use super::{
-    Evaluations, acceptances, brokers, gateway, history, log_starts, reverse, schemas, stranded, synced,
-    topics, unsynced, worker_reports,
+    Evaluations, brokers, gateway, history, log_starts, reverse, schemas, stranded, synced, topics, unsynced,
+    worker_reports,
 };
 use crate::failover::reports::LAST_DRILL;
-use crate::failover::verification;
+use crate::failover::{acceptances, verification};
 use crate::wait::Wait;
 
 /// How long readiness waits for a starting flow to show its partitions. The copy task shows them twice a second.

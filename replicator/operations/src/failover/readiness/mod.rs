@@ -16,8 +16,8 @@ mod synced;
 mod log_starts;
 // Groups and quotas that no sync compares.
 mod unsynced;
-// Differences that a person has accepted.
-pub(super) mod acceptances;
+// Accepts differences.
+mod accepting;
 // Topics of both sides, with their replicas and configs.
 mod topics;
 // Whether the source has the topics that the flow asks for.
@@ -57,7 +57,6 @@ use super::FailoverContext;
 use super::verification::Audits;
 use super::way_back::with_moved_topics;
 use crate::control::ControlError;
-pub(super) use acceptances::is_accepted;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;

@@ -5,9 +5,9 @@ use strait_failover::report::Findings;
 
 use super::GatewaySteps;
 use crate::failover::gateway::synced_groups;
+use crate::failover::members;
 use crate::failover::operations::outcome::NotDone;
 use crate::failover::operations::progress::listed;
-use crate::failover::operations::seating::members;
 
 impl GatewaySteps<'_> {
     /// Fails if such a group has consumers, unless the move is forced. No member can join while writes are held.

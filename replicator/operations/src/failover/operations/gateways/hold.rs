@@ -11,9 +11,9 @@ use strait_failover::report::Findings;
 use tokio::time::Instant;
 
 use super::{GatewaySteps, producers};
+use crate::failover::acceptances::is_accepted;
 use crate::failover::operations::outcome::{NotDone, Tried, changed};
 use crate::failover::operations::progress::listed;
-use crate::failover::readiness::is_accepted;
 use crate::wait::Wait;
 
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(25);

@@ -23,14 +23,13 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
 
-pub(super) use producers::Successors;
-
 use super::directives::Directives;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::listed;
-use super::seating::{Groups, members};
+use super::seating::Groups;
 use super::steps::Steps;
 use crate::failover::gateway::{obstacle_to_move, synced_groups, unfit_topics};
+use crate::failover::members;
 use crate::failover::way_back::with_moved_topics;
 
 /// How long one attempt waits for the instances, before it reports which ones are missing.
@@ -122,8 +121,11 @@ impl<'a> GatewaySteps<'a> {
 
     pub(super) async fn seat_clients(&self) -> Tried {
         let (groups, successors) = (self.groups().await?, &self.steps.successors);
-        let prepared =
-            timeout(PRODUCERS_LIMIT, successors.prepare((&groups.old, &groups.new), &groups.usage)).await;
+        let prepared = timeout(
+            PRODUCERS_LIMIT,
+            producers::prepare((&groups.old, &groups.new), &groups.usage, successors),
+        )
+        .await;
         prepared
             .unwrap_or_else(|_| {
                 Err("some transactional ids have no producer at the new cluster yet".to_owned())

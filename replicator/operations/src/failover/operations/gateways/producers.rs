@@ -1,7 +1,6 @@
 //! The producers among a gateway's clients: whether they have open transactions, and how they continue at the other cluster.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -14,16 +13,13 @@ use strait_wire::message::describe_transactions::DescribeTransactionsRequest;
 use crate::failover::gateway::unfit_topics;
 use crate::failover::operations::outcome::NotDone;
 use crate::failover::operations::progress::{Place, places_of};
+use crate::failover::operations::successors::Successors;
 
 /// The number of transactional ids that are asked about at a time.
 const AT_ONCE: usize = 64;
 const IN_ONE_REQUEST: usize = 2_000;
 /// The states in which a transactional id has no open transaction, and all its markers are written.
 const ENDED: [&str; 4] = ["Empty", "CompleteCommit", "CompleteAbort", "Dead"];
-
-/// The producers that a move has got at the new cluster, by transactional id and transaction timeout.
-#[derive(Default)]
-pub(in crate::failover::operations) struct Successors(Mutex<BTreeMap<(String, i32), Producer>>);
 
 /// A transactional id at its coordinator.
 struct Described {
@@ -139,44 +135,17 @@ fn not_carried((id, error): (String, ClientError)) -> String {
     format!("failed to carry the transactional id {id} across: {error}")
 }
 
-impl Successors {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, i32), Producer>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn count(&self) -> usize {
-        self.lock().len()
-    }
-
-    async fn of(&self, new: &Cluster, id: &str, timeout_ms: i32) -> Result<Producer, String> {
-        let key = (id.to_owned(), timeout_ms);
-        if let Some(known) = self.lock().get(&key).copied() {
-            return Ok(known);
-        }
-        let timeout = Duration::from_millis(timeout_ms.unsigned_abs().into());
-        // A new producer fences the one that this id had with another timeout.
-        self.lock()
-            .extract_if((id.to_owned(), i32::MIN)..=(id.to_owned(), i32::MAX), |_, _| true)
-            .for_each(drop);
-        let given = TransactionCoordinator::new(new.clone(), id).init_producer_id(timeout).await;
-        let given = given
-            .map(|one| (one.producer_id, one.producer_epoch))
-            .map_err(|error| not_carried((id.to_owned(), error)))?;
-        self.lock().insert(key, given);
-        Ok(given)
-    }
-
-    /// Takes them before clients are held.
-    pub(super) async fn prepare(
-        &self,
-        (old, new): (&Cluster, &Cluster),
-        usage: &Usage,
-    ) -> Result<(), String> {
-        let described = describe_all(old, usage).await.map_err(not_carried)?.into_iter();
-        let given =
-            described.map(|(id, one)| async move { self.of(new, &id, one.timeout_ms).await.map(drop) });
-        stream::iter(given).buffer_unordered(AT_ONCE).try_collect().await
-    }
+/// Gets the producers at the new cluster before clients are held.
+pub(super) async fn prepare(
+    (old, new): (&Cluster, &Cluster),
+    usage: &Usage,
+    successors: &Successors,
+) -> Result<(), String> {
+    let described = describe_all(old, usage).await.map_err(not_carried)?.into_iter();
+    let given = described.map(|(id, one)| async move {
+        successors.of(new, &id, one.timeout_ms).await.map(drop).map_err(|error| not_carried((id, error)))
+    });
+    stream::iter(given).buffer_unordered(AT_ONCE).try_collect().await
 }
 
 /// Gives each transactional id a producer at the new cluster, and notes how far all producers had come. No transaction may be open at
@@ -201,7 +170,10 @@ pub(super) async fn carry(
     let sequences = &sequences;
     let carried =
         described.into_iter().map(|(id, Described { state, timeout_ms, producer: old })| async move {
-            let real = successors.of(new, &id, timeout_ms).await?;
+            let real = successors
+                .of(new, &id, timeout_ms)
+                .await
+                .map_err(|error| not_carried((id.clone(), error)))?;
             let last_committed = ["CompleteAbort", "CompleteCommit"]
                 .contains(&state.as_str())
                 .then(|| state == "CompleteCommit");

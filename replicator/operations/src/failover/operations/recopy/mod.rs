@@ -11,8 +11,6 @@ mod history;
 mod old_offsets;
 // The offsets that the copies had at the active side.
 mod origins;
-// The configs that only the active side has.
-pub(super) mod own_configs;
 // Producing the standby's records at the active side.
 mod restore;
 

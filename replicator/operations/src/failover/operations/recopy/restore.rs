@@ -18,6 +18,7 @@ use strait_wire::error_code::ErrorCode;
 use super::super::group_commit::{commit, commit_each};
 use super::super::groups::list_with_states;
 use super::super::outcome::NotDone;
+use super::super::own_configs;
 use super::super::producer::await_topic;
 use super::super::producer_configs;
 use super::super::progress::Leg;
@@ -26,7 +27,6 @@ use super::super::topic_configs::configs_at;
 use super::comparison::{Comparison, Partition, has_records_from};
 use super::history::{History, Written};
 use super::origins::Origins;
-use super::own_configs;
 use crate::control::{ControlError, Sides};
 use crate::wait::Wait;
 

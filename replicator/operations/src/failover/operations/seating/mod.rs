@@ -3,8 +3,6 @@
 //! Kafka delays the first rebalance of a group by 3 s, so the groups get their seats before clients are held, and heartbeats keep those.
 //! During the hold, a task of its own commits their offsets, and seats the few that have changed, while the operation waits for the copy.
 
-// The members of groups at either side.
-pub(in crate::failover) mod members;
 // The offsets of the groups, and where those without one continue.
 mod offsets;
 // Members that stand in for those of a group.
@@ -23,11 +21,11 @@ use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use members::Members;
 use seats::Taken;
 
 use super::outcome::NotDone;
 use crate::failover::gateway::synced_groups;
+use crate::failover::members::{self, Members};
 
 /// Each seat needs a connection while it joins.
 const MOST_SEATS: usize = 2_000;

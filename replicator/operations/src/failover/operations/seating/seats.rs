@@ -19,7 +19,7 @@ use strait_wire::message::offset_commit::{
 use strait_wire::message::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use tokio::time::sleep;
 
-use super::members::{self, Members};
+use crate::failover::members::{self, Members};
 
 /// The defaults of Kafka's consumer, for a group whose last JoinGroup no instance has seen.
 const SESSION_TIMEOUT_MS: i32 = 45_000;

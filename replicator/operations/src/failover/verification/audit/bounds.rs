@@ -11,8 +11,7 @@ use strait_replicator_flow::configuration::{Flow, Start};
 use strait_replicator_flow::status::PartitionStatus;
 use strait_wire::ids::Uuid;
 
-use super::rounds::Moves;
-use super::shared::place_of;
+use super::shared::{Moves, place_of};
 
 /// A look at each partition for which both clusters answer.
 pub(super) async fn look<'a>(

@@ -25,7 +25,7 @@ use super::super::pace::Pace;
 use super::super::sides::Sides;
 use super::super::work::Work;
 use super::comparisons::{Comparisons, can_compare};
-use super::shared::{Seen, Shared, audited, place_of};
+use super::shared::{Moves, Seen, Shared, audited, place_of};
 use super::{bounds, deletions, earlier_groups, unmapped};
 use crate::control::Document;
 use crate::failover::records::NO_PRODUCER_ID;
@@ -73,19 +73,6 @@ pub(super) struct Auditor {
     walk_due: Instant,
     store_due: Instant,
     rounds: usize,
-}
-
-/// What moves have done to the clusters of a flow.
-#[derive(PartialEq)]
-pub(super) struct Moves {
-    pub(super) era: i64,
-    /// One of them has involved the target.
-    pub(super) may_have_served: bool,
-    /// The last move between these two clusters.
-    pub(super) moved_at_ms: i64,
-    /// The topics whose clients have left the target or have come to it. The audit of the side that clients have left and the next move account for their
-    /// other writers.
-    involved: TopicSet,
 }
 
 impl Auditor {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use strait_failover::topic_set::TopicSet;
 use strait_failover::verification::{FindingKind, Look, OffsetPair, PartitionAudit};
 use strait_failover::{Offsets, Place};
 use strait_health::facts::AuditBacklog;
@@ -24,6 +25,19 @@ const AUDITED: [StateName; 4] =
 
 /// A kind of difference with its first and last offset.
 pub(super) type Found = (FindingKind, (i64, i64));
+
+/// What moves have done to the clusters of a flow.
+#[derive(PartialEq)]
+pub(super) struct Moves {
+    pub(super) era: i64,
+    /// One of them has involved the target.
+    pub(super) may_have_served: bool,
+    /// The last move between these two clusters.
+    pub(super) moved_at_ms: i64,
+    /// The topics whose clients have left the target or have come to it. The audit of the side that clients have left and the next move account for their
+    /// other writers.
+    pub(super) involved: TopicSet,
+}
 
 pub(super) struct Shared {
     pub(super) context: FailoverContext,

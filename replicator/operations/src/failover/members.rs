@@ -16,7 +16,7 @@ const LEAVE: i32 = -1;
 const SEVERAL_MEMBERS: i16 = 3;
 
 /// The members of one group.
-pub(crate) enum Members {
+pub(super) enum Members {
     Classic(GroupDescription),
     Consumer(Vec<Member>),
 }
@@ -36,7 +36,7 @@ impl Members {
         }
     }
 
-    pub(crate) fn are_consumers(&self) -> bool {
+    pub(super) fn are_consumers(&self) -> bool {
         !matches!(self, Self::Classic(group) if group.protocol_type != "consumer")
     }
 
@@ -46,7 +46,7 @@ impl Members {
     }
 
     /// Leaves out the members that connect directly. The gateway learns the id of a member only when its rebalance ends.
-    pub(crate) fn retain_known(&mut self, is_known: impl Fn(&String) -> bool) {
+    pub(super) fn retain_known(&mut self, is_known: impl Fn(&String) -> bool) {
         if self.is_rebalancing() {
             return;
         }
@@ -69,7 +69,7 @@ pub(super) async fn coordinator(cluster: &Cluster, group: &str) -> Result<Connec
 }
 
 /// Those of `groups` that have members, and that Strait may describe.
-pub(crate) async fn of(
+pub(super) async fn of(
     cluster: &Cluster,
     groups: &[String],
 ) -> Result<BTreeMap<String, Members>, ClientError> {
@@ -96,12 +96,12 @@ async fn of_consumer_protocol(coordinator: &Connection, group: &str) -> Result<V
 }
 
 /// Lets all members of these groups leave. A member that has left already, or that the coordinator keeps, is no error.
-pub(crate) async fn remove(cluster: &Cluster, groups: &[String]) -> Result<(), ClientError> {
+pub(super) async fn remove(cluster: &Cluster, groups: &[String]) -> Result<(), ClientError> {
     remove_listed(cluster, of(cluster, groups).await?).await
 }
 
 /// The same for only these members.
-pub(crate) async fn remove_listed(
+pub(super) async fn remove_listed(
     cluster: &Cluster,
     groups: BTreeMap<String, Members>,
 ) -> Result<(), ClientError> {

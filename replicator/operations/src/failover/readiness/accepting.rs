@@ -1,4 +1,4 @@
-//! The differences that a person has accepted. The flow's target stores them, so they survive the loss of the active side.
+//! Accepts a difference on request.
 
 use std::collections::BTreeMap;
 
@@ -8,20 +8,8 @@ use strait_replicator_flow::clock::unix_ms;
 use tracing::info;
 
 use super::Evaluations;
-use crate::control::{ControlError, Document, How};
-use crate::failover::FailoverContext;
-
-/// A series by the name of the difference.
-const ACCEPTANCES: &Document<Acceptance> = &Document::new("accepted-difference/");
-
-pub(in crate::failover) fn stored(context: &FailoverContext, flow: &str) -> BTreeMap<String, Acceptance> {
-    context.control.intact_documents(flow, ACCEPTANCES)
-}
-
-/// For a difference whose values never change.
-pub(in crate::failover) fn is_accepted(context: &FailoverContext, flow: &str, name: &str) -> bool {
-    stored(context, flow).contains_key(name)
-}
+use crate::control::{ControlError, How};
+use crate::failover::acceptances::ACCEPTANCES;
 
 impl Evaluations {
     /// Accepts a difference with the values that the clusters have now. `None` if there is no difference of that name.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use strait_replicator_flow::status::ConfigState;
 
-use super::super::outcome::NotDone;
-use super::super::producer_configs;
-use super::super::progress::Leg;
+use super::outcome::NotDone;
+use super::producer_configs;
+use super::progress::Leg;
 use crate::control::{Document, Sides};
 use crate::failover::FailoverContext;
 
@@ -14,7 +14,7 @@ use crate::failover::FailoverContext;
 const OWN_CONFIGS: &Document<BTreeMap<String, BTreeMap<String, String>>> = &Document::new("uncopied-configs");
 
 /// Stores what the flow has found in its last comparison. The topics that are gone, or are being restored, keep their entries.
-pub(in super::super) async fn store(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
+pub(super) async fn store(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
     let (id, control) = (leg.flow.id(), &context.control);
     let Some(compared) = context.status.summary(&id).map(|status| status.configs).filter(|one| one.at_ms > 0)
     else {
