@@ -115,7 +115,7 @@ impl Gate {
         }
     }
 
-    /// Whether a producer may go on that has ended a transaction with this pass. After a switch, its next one begins at the new cluster.
+    /// Whether a producer that has ended a transaction with this pass may continue. After a switch, its next one begins at the new cluster.
     pub fn lets_transactions_begin(&self, ended_with: Pass) -> bool {
         match self.phase {
             _ if self.term != ended_with.term => true,

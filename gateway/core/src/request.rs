@@ -102,7 +102,7 @@ impl Incoming {
     }
 
     /// Whether it is an EndTxn after which a Produce to any broker can begin the next transaction (KIP-890). Only holding its response
-    /// prevents that. Other producers begin at the coordinator, so their thread can go on, and end the transactions of further producers.
+    /// prevents that. Other producers begin at the coordinator, so their thread can continue, and end the transactions of further producers.
     pub fn ends_with_new_ids(&self) -> bool {
         self.need == Need::EndTransaction && self.version() >= NEW_IDS_VERSION
     }

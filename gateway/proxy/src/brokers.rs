@@ -180,7 +180,7 @@ impl Brokers {
         batches
     }
 
-    /// Returns whether the request that needs the `wanted` tails may go on.
+    /// Returns whether the request that needs the `wanted` tails may continue.
     pub(crate) async fn read_tails(&self, tails: &Tails, wanted: &[Tail]) -> bool {
         let cluster = lock(&self.cluster).clone();
         self.tail_reader.read_all(cluster, tails, wanted).await

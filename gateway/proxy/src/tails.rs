@@ -25,7 +25,7 @@ impl TailReader {
         Self(Semaphore::new(AT_ONCE))
     }
 
-    /// Returns whether the request that needs the `wanted` tails may go on.
+    /// Returns whether the request that needs the `wanted` tails may continue.
     pub(crate) async fn read_all(&self, cluster: Option<Cluster>, tails: &Tails, wanted: &[Tail]) -> bool {
         let reads = wanted.iter().map(async |tail| {
             let _turn = self.0.acquire().await;
