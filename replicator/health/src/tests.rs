@@ -370,7 +370,10 @@ fn a_message_names_the_cause_and_its_figures() {
             &[pause, |facts| facts.flows[0].paused_until_ms = Some(i64::MAX)],
             "east--west is paused until 9999-12-31T23:59:59Z.",
         ),
-        (&[delete_topic], "east no longer has the topic refunds, but west still has its copy."),
+        (
+            &[delete_topic],
+            "east no longer has the topic refunds, but west still has its copy. An unknown number of the last records may have no copy.",
+        ),
         (
             &[fail_over, copy_back, |facts| fail_check(facts, "groups")],
             "east is not ready for the clients of west, because the check groups fails: it is so.",
