@@ -20,6 +20,8 @@ PYTHON_PACKAGES = {
     "librdkafka": ("confluent-kafka", "with_librdkafka.py"),
     "kafka-python": ("kafka-python", "with_kafka_python.py"),
 }
+# The newest Python for which an old version of a package has a build.
+OLD_PYTHONS = {"librdkafka-old": "3.13"}
 
 
 @cache
@@ -62,7 +64,7 @@ class Library:
             self.build_go()
             return [str(self.folder / "application")]
         script = SOURCES / PYTHON_PACKAGES[self.family][1]
-        return ["env", f"PYTHONPATH={self.python_path()}", sys.executable, "-B", str(script)]
+        return ["env", f"PYTHONPATH={self.python_path()}", self.python(), "-B", str(script)]
 
     def build(self, sources: list[Path], *commands: list[str]) -> None:
         digest = hashlib.sha256(b"".join(source.read_bytes() for source in sources)).hexdigest()
@@ -93,10 +95,21 @@ class Library:
             )
         self.build([SOURCES / "go/journal.go", SOURCES / "go" / source], ["go", "build", "-mod=mod", "."])
 
+    def python(self) -> str:
+        """Installs an older Python from conda-forge if this version of the library needs one."""
+        version = OLD_PYTHONS.get(self.name)
+        if version is None:
+            return sys.executable
+        prefix = TOOLS / f"python-{version}"
+        if not (prefix / "bin/pip").exists():
+            create = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix), "--channel", "conda-forge"]
+            subprocess.run([*create, f"python={version}", "pip"], check=True)
+        return str(prefix / "bin/python")
+
     def python_path(self) -> Path:
         self.folder.mkdir(parents=True, exist_ok=True)
         package = f"{PYTHON_PACKAGES[self.family][0]}=={self.version}"
-        self.build([], [sys.executable, "-m", "pip", "install", "--quiet", "--target", ".", package])
+        self.build([], [self.python(), "-m", "pip", "install", "--quiet", "--target", ".", package])
         return self.folder
 
 
