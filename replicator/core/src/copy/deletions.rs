@@ -11,13 +11,29 @@ use super::state_name::StateName;
 /// A partition remembers about this many deletions. One that follows another too closely is noted a little later.
 const MOST_PENDING: u64 = 16;
 
-/// The deletions of one partition that wait for their time.
+/// A deletion at the source that the target has yet to follow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PendingDeletion {
+    /// When it was noted, as Unix time, because the delay outlasts restarts.
+    pub at_ms: i64,
+    /// The target offset below which records are to be deleted.
+    pub below: i64,
+}
+
+impl PendingDeletion {
+    fn has_waited(&self, delay_ms: u64, now_ms: i64) -> bool {
+        u64::try_from(now_ms.saturating_sub(self.at_ms)).is_ok_and(|waited_ms| waited_ms >= delay_ms)
+    }
+}
+
+/// The deletions of one partition that wait for their time. The position stores the oldest, so that a flow which restarts more often
+/// than its delay still follows them. After a restart, the others are noted again as one.
 #[derive(Clone, Debug, Default)]
 pub struct PendingDeletions {
     /// The source's log start that was noted last.
     noted_start: Option<i64>,
-    /// When each was noted, and the target offset below which records are to be deleted. The oldest is first.
-    pending: VecDeque<(u64, i64)>,
+    /// The oldest is first.
+    pending: VecDeque<PendingDeletion>,
 }
 
 impl PendingDeletions {
@@ -26,15 +42,24 @@ impl PendingDeletions {
         self.noted_start.get_or_insert(log_start);
     }
 
+    /// Continues with the deletion that the position has stored, unless others are waiting already.
+    pub fn resume(&mut self, stored: Option<PendingDeletion>) {
+        self.pending.extend(stored.filter(|_| self.pending.is_empty()));
+    }
+
+    pub fn oldest(&self) -> Option<PendingDeletion> {
+        self.pending.front().copied()
+    }
+
     /// Whether the source's log start is to be translated now, for [`Self::on_translated`].
-    pub fn needs_translation(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
-        let is_due = self.pending.front().is_some_and(|(at_ms, _)| now_ms - at_ms >= delay_ms);
+    pub fn needs_translation(&self, log_start: i64, delay_ms: u64, now_ms: i64) -> bool {
+        let is_due = self.oldest().is_some_and(|oldest| oldest.has_waited(delay_ms, now_ms));
         self.is_to_be_noted(log_start, delay_ms, now_ms) || is_due
     }
 
-    fn is_to_be_noted(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
+    fn is_to_be_noted(&self, log_start: i64, delay_ms: u64, now_ms: i64) -> bool {
         let is_spaced =
-            self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
+            self.pending.back().is_none_or(|last| last.has_waited(delay_ms / MOST_PENDING, now_ms));
         log_start > self.noted_start.unwrap_or(0) && is_spaced
     }
 
@@ -44,15 +69,15 @@ impl PendingDeletions {
         &mut self,
         (log_start, target_offset): (i64, i64),
         delay_ms: u64,
-        now_ms: u64,
+        now_ms: i64,
     ) -> Option<i64> {
-        let due = self.pending.iter().take_while(|(at_ms, _)| now_ms - at_ms >= delay_ms).count();
+        let due = self.pending.iter().take_while(|one| one.has_waited(delay_ms, now_ms)).count();
         // The newest of these stays until it has been carried out.
         self.pending.drain(..due.saturating_sub(1));
-        let below = self.pending.front().filter(|_| due > 0).map(|(_, below)| target_offset.min(*below));
+        let below = self.oldest().filter(|_| due > 0).map(|oldest| target_offset.min(oldest.below));
         if self.is_to_be_noted(log_start, delay_ms, now_ms) {
             self.noted_start = Some(log_start);
-            self.pending.push_back((now_ms, target_offset));
+            self.pending.push_back(PendingDeletion { at_ms: now_ms, below: target_offset });
         }
         below
     }
@@ -79,6 +104,7 @@ pub fn is_of_lost_log(reason: StateName) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::copy::Loss;
 
     #[test]
     fn only_a_later_start_than_the_first_is_a_deletion() {
@@ -89,12 +115,11 @@ mod tests {
             [false, true]
         );
     }
-    use crate::copy::Loss;
 
     const DELAY_MS: u64 = 16_000;
 
     /// One look, at a partition whose target offsets are 100 higher.
-    fn look(deletions: &mut PendingDeletions, log_start: i64, now_ms: u64) -> Option<i64> {
+    fn look(deletions: &mut PendingDeletions, log_start: i64, now_ms: i64) -> Option<i64> {
         let is_needed = deletions.needs_translation(log_start, DELAY_MS, now_ms);
         is_needed.then(|| deletions.on_translated((log_start, log_start + 100), DELAY_MS, now_ms)).flatten()
     }
@@ -118,7 +143,7 @@ mod tests {
     fn a_source_that_deletes_all_the_time_is_followed_with_bounded_memory() {
         let mut deletions = PendingDeletions::default();
         for now_ms in (0..200_000).step_by(100) {
-            let log_start = i64::try_from(now_ms).expect("small");
+            let log_start = now_ms;
             if let Some(below) = look(&mut deletions, log_start, now_ms) {
                 assert!((16_000..=17_100).contains(&(log_start + 100 - below)), "{below} at {now_ms}");
             }
@@ -127,10 +152,32 @@ mod tests {
     }
 
     #[test]
+    fn restarts_within_the_delay_neither_prevent_a_deletion_nor_hasten_one() {
+        let (mut stored, mut deleted) = (None, Vec::new());
+        for now_ms in (0..=40_000).step_by(4_000) {
+            let mut deletions = PendingDeletions::default();
+            deletions.resume(stored);
+            if let Some(below) = look(&mut deletions, now_ms + 1, now_ms) {
+                deleted.push((now_ms, below));
+                deletions.on_deleted();
+            }
+            stored = deletions.oldest();
+        }
+        assert_eq!(deleted, [(16_000, 101), (32_000, 16_101)]);
+    }
+
+    #[test]
+    fn a_clock_that_is_behind_the_stored_time_deletes_nothing() {
+        let mut deletions = PendingDeletions::default();
+        deletions.resume(Some(PendingDeletion { at_ms: 50_000, below: 110 }));
+        assert_eq!([0, 66_000].map(|now_ms| look(&mut deletions, 10, now_ms)), [None, Some(110)]);
+    }
+
+    #[test]
     fn nothing_is_deleted_that_the_source_has_now() {
         let mut deletions = PendingDeletions::default();
         look(&mut deletions, 50, 0);
-        assert_eq!(deletions.on_translated((50, 0), DELAY_MS, DELAY_MS), Some(0));
+        assert_eq!(deletions.on_translated((50, 0), DELAY_MS, 16_000), Some(0));
     }
 
     #[test]

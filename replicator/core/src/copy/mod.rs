@@ -60,7 +60,7 @@ mod testing;
 pub use acknowledgement_pace::{AcknowledgementPace, RequestLoad};
 pub use alignment::{Alignment, LateRange, LeftPosition, padded_ranges};
 pub use beginning::Beginning;
-pub use deletions::{PendingDeletions, deletion_obstacle, is_of_lost_log};
+pub use deletions::{PendingDeletion, PendingDeletions, deletion_obstacle, is_of_lost_log};
 pub use end_search::{EndQuestion, EndSearch};
 pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of, has_records_of_replaced_target, other_source};
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};

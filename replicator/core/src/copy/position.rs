@@ -19,6 +19,7 @@ use bytes::Bytes;
 use strait_wire::ids::Uuid;
 
 use super::alignment::Alignment;
+use super::deletions::PendingDeletion;
 use super::identity::Origin;
 pub use emptied::EmptiedTarget;
 pub(super) use fingerprint::intact_records;
@@ -143,6 +144,8 @@ pub struct Position {
     pub map: Bytes,
     /// With equal offsets: how far the source's producers had come, where the position is stored.
     pub producers: ProducerRuns,
+    /// The oldest of the partition's [`PendingDeletions`](super::PendingDeletions).
+    pub deletion: Option<PendingDeletion>,
 }
 
 impl Position {
@@ -169,6 +172,7 @@ impl Position {
             alignment: None,
             map: Bytes::new(),
             producers: ProducerRuns::default(),
+            deletion: None,
         }
     }
 

@@ -8,8 +8,8 @@ use strait_wire::ids::Uuid;
 use super::StateRecordError;
 use super::codec::{Reader, Writer};
 use crate::copy::{
-    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, ProducerRuns,
-    TargetFingerprint, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, PendingDeletion,
+    ProducerRuns, TargetFingerprint, Truncation, TruncationKind,
 };
 use crate::offset_map::OffsetMap;
 
@@ -46,13 +46,14 @@ pub struct StoredPosition {
     pub has_late_requests: bool,
     pub is_redirected: bool,
     /// Empty if there is none.
-    pub layout: Bytes,
+    pub layout: Box<[u8]>,
     pub outlives_source: bool,
     pub noticed_loss: NoticedLoss,
     pub emptied: Option<EmptiedTarget>,
     /// It is boxed because readers keep many positions, and few have one.
     pub alignment: Option<Box<Alignment>>,
     pub producers: ProducerRuns,
+    pub deletion: Option<Box<PendingDeletion>>,
 }
 
 impl StoredPosition {
@@ -110,6 +111,10 @@ impl StoredPosition {
         });
         out.option(self.alignment.as_deref(), write_alignment);
         out.bytes(self.producers.bytes());
+        out.option(self.deletion.as_deref(), |out, deletion| {
+            out.i64(deletion.at_ms);
+            out.i64(deletion.below);
+        });
     }
 
     pub(super) fn read(input: &mut Reader<'_>) -> Result<Self, StateRecordError> {
@@ -139,7 +144,7 @@ impl StoredPosition {
             producer_serial: input.i16()?.cast_unsigned(),
             has_late_requests: input.bool()?,
             is_redirected: input.bool()?,
-            layout: Bytes::copy_from_slice(input.bytes()?),
+            layout: input.bytes()?.into(),
             outlives_source: input.bool()?,
             noticed_loss: read_loss(input)?,
             emptied: input.option(|input| {
@@ -150,6 +155,8 @@ impl StoredPosition {
             })?,
             alignment: input.option(read_alignment)?.map(Box::new),
             producers: ProducerRuns::from_bytes(input.bytes()?),
+            deletion: input
+                .option(|input| Ok(Box::new(PendingDeletion { at_ms: input.i64()?, below: input.i64()? })))?,
         })
     }
 }

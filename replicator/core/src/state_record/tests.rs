@@ -8,8 +8,8 @@ use strait_wire::ids::Uuid;
 use super::*;
 use crate::acl_plan::{AclOrigin, Operation, Permission, TopicAcl, TopicPattern};
 use crate::copy::{
-    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, ProducerRuns,
-    TargetFingerprint, Truncation, TruncationKind,
+    Alignment, EmptiedTarget, Fingerprint, LateRange, LeftPosition, NoticedLoss, PendingDeletion,
+    ProducerRuns, TargetFingerprint, Truncation, TruncationKind,
 };
 use crate::principal_plan::{ClientQuota, EntityName, Principal, QuotaEntity, ScramMechanism, ScramUser};
 use crate::topic_origin::ClusterTopic;
@@ -41,7 +41,7 @@ fn position_value() -> Value {
         producer_serial: 258,
         has_late_requests: true,
         is_redirected: false,
-        layout: Bytes::from_static(&[0xef]),
+        layout: [0xef].into(),
         outlives_source: true,
         noticed_loss: NoticedLoss {
             lost_from: Some(3),
@@ -58,6 +58,7 @@ fn position_value() -> Value {
             left_position: Some(LeftPosition { source_offset: 14, sequence: 15 }),
         })),
         producers: ProducerRuns::from_bytes(&[0x12]),
+        deletion: Some(Box::new(PendingDeletion { at_ms: 16, below: 17 })),
     })
 }
 
@@ -220,7 +221,10 @@ fn values_have_golden_bytes() {
                 + "0001000000000000000a000000000000000b000000000000000c"
                 + "01000000000000000d"
                 + "01000000000000000e0000000f"
-                + "0112",
+                + "0112"
+                + "01"
+                + "0000000000000010"
+                + "0000000000000011",
         ),
         (
             Value::Loss { reason: "recreated".to_owned(), last_offset: -1, at_ms: 5, is_accepted: false },

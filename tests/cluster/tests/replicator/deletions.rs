@@ -83,6 +83,29 @@ fn deletions_are_followed_with_equal_offsets() {
 }
 
 #[test]
+fn a_daemon_that_restarts_more_often_than_its_delay_follows_a_deletion() {
+    const DELAY: Duration = Duration::from_secs(20);
+    let bridge = filled(&["orders"]);
+    let settings = format!("standby = true\nfollow_deletions_after_ms = {}", DELAY.as_millis());
+    let mut strait = bridge.strait("orders", "orders", &settings);
+    let has_bounds = |wanted| topic::bounds(&bridge.west, "orders").is_ok_and(|bounds| bounds[&0] == wanted);
+    let reached =
+        |is_reached| Ok(if is_reached { Attempt::Done(()) } else { Attempt::NotYet(String::new()) });
+    strait.wait("the copy", wait::HANG, |_| reached(has_bounds((0, 100)))).expect("the copy");
+    let (begun, mut started) = (Instant::now(), Instant::now());
+    admin::delete_records(&bridge.east, "orders", 0, 40).expect("deleted");
+    while !has_bounds((40, 100)) {
+        assert!(begun.elapsed() < wait::HANG, "the deletion is not followed");
+        let is_over = |_: &Strait| reached(has_bounds((40, 100)) || started.elapsed() > DELAY / 2);
+        strait.wait("the deletion or the next restart", wait::HANG, is_over).expect("either");
+        strait.stop(wait::HANG).expect("stopped");
+        strait.restart().expect("started");
+        started = Instant::now();
+    }
+    assert!(begun.elapsed() >= DELAY, "deleted after only {:?}", begun.elapsed());
+}
+
+#[test]
 fn deleted_records_stay_without_the_setting() {
     let bridge = filled(&["orders", "witness"]);
     let settings = format!("topic_settings = [{{ topics = [\"witness\"], {FOLLOW} }}]");

@@ -22,6 +22,7 @@ impl Position {
             sequences: sequences.collect(),
             map: self.map.clone(),
             producers: self.producers.clone(),
+            deletion: self.deletion.map(Box::new),
             remote_topic: self.remote_topic.clone(),
             fingerprint: self.fingerprint.map(Box::new),
             target_fingerprint: self.target_fingerprint,
@@ -30,7 +31,7 @@ impl Position {
             producer_serial: self.producer_serial,
             has_late_requests: self.has_late_requests,
             is_redirected: self.is_redirected,
-            layout: self.layout.as_ref().map(|layout| layout.encode(origins)).unwrap_or_default(),
+            layout: self.layout.as_ref().map(|layout| layout.encode(origins)[..].into()).unwrap_or_default(),
             outlives_source: self.outlives_source,
             noticed_loss: self.noticed_loss,
             emptied: self.emptied,
@@ -65,6 +66,7 @@ impl Position {
             alignment: stored.alignment.as_deref().cloned(),
             map: stored.map.clone(),
             producers: stored.producers.clone(),
+            deletion: stored.deletion.as_deref().copied(),
         }
     }
 }

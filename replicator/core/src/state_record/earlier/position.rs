@@ -43,12 +43,17 @@ pub(in crate::state_record) fn position(input: &mut Reader<'_>) -> Result<Stored
         has_late_requests: false,
         is_redirected: false,
         // In a stretch, records with consecutive offsets followed a transaction. Its `#marker` is found like another writer's.
-        layout: if fields.has("#stretch") { Layout::default().encode(&[]) } else { Bytes::new() },
+        layout: if fields.has("#stretch") {
+            Layout::default().encode(&[])[..].into()
+        } else {
+            Box::default()
+        },
         outlives_source: fields.has("#outlives"),
         noticed_loss: fields.noticed_loss(),
         emptied: fields.emptied(),
         alignment: fields.has("#same").then(|| Box::new(fields.alignment())),
         producers: ProducerRuns::default(),
+        deletion: None,
     })
 }
 

@@ -58,7 +58,7 @@ fn each_entry_among_the_sequences_becomes_its_field_and_is_stored_again() {
         (vec![("#marker", 1)], plain()),
         (
             vec![("#stretch", 1)],
-            StoredPosition { layout: crate::copy::Layout::default().encode(&[]), ..plain() },
+            StoredPosition { layout: crate::copy::Layout::default().encode(&[])[..].into(), ..plain() },
         ),
         (vec![("#outlives", 1)], StoredPosition { outlives_source: true, ..plain() }),
         (vec![("#lost:0", 1), ("#short:7", 1)], lost(Some(0), Some(7), None)),

@@ -14,6 +14,7 @@ use tracing::{info, warn};
 
 use super::partition::CopiedPartition;
 use super::{CopyTask, Event};
+use crate::clock::unix_ms;
 use crate::flow::assignment::End;
 use crate::flow::offsets::question::Direction;
 use crate::flow::provenance::Provenance;
@@ -77,13 +78,14 @@ impl CopyTask {
         if self.is_deleting || !self.is_scan_due(LOOK_TICKS) || !self.context.flow.may_follow_deletions() {
             return;
         }
-        let (now_ms, mut starts, mut asked) = (self.now_ms(), Vec::new(), ByPartition::<Vec<i64>>::new());
+        let (now_ms, mut starts, mut asked) = (unix_ms(), Vec::new(), ByPartition::<Vec<i64>>::new());
         for (index, copied) in self.copied.iter_mut().enumerate() {
             let Some(copied) = copied.as_mut().filter(|copied| copied.is_following_source()) else {
                 continue;
             };
             let (name, source_offset) = (copied.assignment.name.clone(), copied.source.begin);
             let delay_ms = self.context.flow.deletion_delay_ms(&name.topic);
+            copied.deletions.resume(copied.replicator.position().deletion);
             if self.context.flow.fills_originals {
                 copied.deletions.begin_at(source_offset);
             }
@@ -128,6 +130,7 @@ impl CopyTask {
                 Ok(deletion) => due.extend(deletion),
                 Err(reason) => self.report_undeleted(index, reason),
             }
+            self.store_oldest_deletion(index);
         }
         self.is_deleting = !due.is_empty() && self.owns_flow();
         if self.is_deleting {
@@ -141,7 +144,7 @@ impl CopyTask {
     }
 
     fn due_deletion(&mut self, start: &LogStart) -> Result<Option<Deletion>, &'static str> {
-        let (&LogStart { index, generation, source_offset, target_offset }, now_ms) = (start, self.now_ms());
+        let (&LogStart { index, generation, source_offset, target_offset }, now_ms) = (start, unix_ms());
         let is_unchanged = |copied: &&mut CopiedPartition| {
             copied.replicator.generation() == generation && copied.is_following_source()
         };
@@ -176,6 +179,14 @@ impl CopyTask {
                 Ok(()) => self.copied[index].iter_mut().for_each(|copied| copied.deletions.on_deleted()),
                 Err(reason) => self.report_undeleted(index, &reason),
             }
+            self.store_oldest_deletion(index);
+        }
+    }
+
+    fn store_oldest_deletion(&mut self, index: usize) {
+        if let Some(copied) = &mut self.copied[index] {
+            copied.replicator.set_deletion(copied.deletions.oldest());
+            self.publisher.on_partition_changed();
         }
     }
 

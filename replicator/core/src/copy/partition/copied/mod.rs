@@ -7,6 +7,7 @@ mod truncated_target;
 
 use super::continuity::Fetched;
 use super::rules::Delivery;
+use crate::copy::deletions::PendingDeletion;
 use crate::copy::identity::Identity;
 use crate::copy::position::{Position, Sequences, SourceProducers, TargetEnd, Truncation};
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
@@ -209,8 +210,15 @@ impl Copied {
         self.is_changed = true;
     }
 
-    /// An empty target outlives nothing.
+    pub(super) fn set_deletion(&mut self, deletion: Option<PendingDeletion>) {
+        if std::mem::replace(&mut self.position.deletion, deletion) != deletion {
+            self.store_again();
+        }
+    }
+
+    /// An empty target outlives nothing, and has nothing to delete.
     pub(super) fn on_log_end(&mut self, log_end: i64) {
+        self.position.deletion.take_if(|_| log_end == 0);
         self.position.outlives_source &= log_end > 0;
     }
 

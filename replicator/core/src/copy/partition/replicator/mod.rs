@@ -29,6 +29,7 @@ use super::rules::{Delivery, Rules, Settings, WriteRules};
 use super::same_offsets::{SameOffsetRules, SameOffsets};
 use super::window::Window;
 use super::writer::Writer;
+use crate::copy::deletions::PendingDeletion;
 use crate::copy::position::{Position, Sequences};
 use crate::copy::state::PartitionState;
 use crate::offset_map::{ChunkPlace, OffsetMap, SealedChunk, StoredChunk};
@@ -196,6 +197,11 @@ impl PartitionReplicator {
     /// What was stored of the position is lost: it counts as changed.
     pub fn store_again(&mut self) {
         self.copied.store_again();
+    }
+
+    /// See [`Position::deletion`].
+    pub fn set_deletion(&mut self, deletion: Option<PendingDeletion>) {
+        self.copied.set_deletion(deletion);
     }
 
     /// Whether the position has jumped and the state topic does not have it yet. Nothing is fetched until it does.
