@@ -83,8 +83,12 @@ fn unfinished_restart(
     let renamed = BTreeSet::from_iter(
         partitions.iter().filter(|one| one.remote_topic != one.topic).map(|one| &one.topic),
     );
+    // A worker lists only its own partitions. The others learn of the new settings before the pause with which a recopy begins.
+    let (listed, is_worker) =
+        (BTreeSet::from_iter(partitions.iter().map(|one| &one.topic)), wait::has_workers(daemon));
     let is_unchanged = |one: &&ConvertedTopic| {
-        renamed.contains(&one.topic) || one.action == "recopy" && !stopped.contains(&one.topic)
+        let is_here = !is_worker || listed.contains(&one.topic);
+        renamed.contains(&one.topic) || one.action == "recopy" && is_here && !stopped.contains(&one.topic)
     };
     Ok(topics
         .iter()

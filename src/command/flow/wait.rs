@@ -217,7 +217,7 @@ pub(super) fn until_caught_up(
 }
 
 /// Whether other workers may have shards of the flow.
-fn has_workers(daemon: &DaemonArguments) -> bool {
+pub(super) fn has_workers(daemon: &DaemonArguments) -> bool {
     let workers = daemon.read_as::<Workers>(&["v1", "workers"]);
     !workers.is_ok_and(|list| list.workers.is_empty() && list.errors.is_empty())
 }

@@ -101,15 +101,17 @@ impl Control {
         Ok((sides, planned, state))
     }
 
-    /// What a recopy would delete. For a restore, the source need not have the topic yet.
+    /// What a recopy would delete. For a restore, the source need not have the topic yet. `stored` is the topic's copy according to the
+    /// flow's positions, which also cover the shards of other workers.
     pub(crate) async fn plan_recopy(
         &self,
-        (id, topic): (&str, &str),
+        sides: Sides,
+        (topic, stored): (&str, Option<&String>),
         rescue: Rescue,
         how: &How,
     ) -> Result<PlannedRecopy, ControlError> {
-        let sides = self.sides(id).await?;
-        let remote = self.remote_to_recopy(&sides.flow, &sides.status, topic, rescue)?;
+        let id = sides.flow.id();
+        let remote = self.remote_to_recopy(&sides.flow, &sides.status, (topic, stored), rescue)?;
         let found = describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
         let source_offsets = match found {
             Some(found) => span(&sides.source, &found).await.map_err(|reason| sides.source_failed(reason))?,
@@ -210,7 +212,7 @@ impl Control {
 
     /// Whether a recopy of this topic would be allowed now.
     pub fn may_recopy(&self, flow: &Flow, status: &FlowStatus, topic: &str) -> bool {
-        self.remote_to_recopy(flow, status, topic, Rescue::Save)
+        self.remote_to_recopy(flow, status, (topic, None), Rescue::Save)
             .and_then(|remote| self.check_unshared(flow, &remote))
             .is_ok()
     }
@@ -219,7 +221,7 @@ impl Control {
         &self,
         flow: &Flow,
         status: &FlowStatus,
-        topic: &str,
+        (topic, stored): (&str, Option<&String>),
         rescue: Rescue,
     ) -> Result<String, ControlError> {
         let id = flow.id();
@@ -235,7 +237,7 @@ impl Control {
         if flow.paused {
             return conflict(&format!("flow {id} is paused"));
         }
-        if status.state == StateName::Standby {
+        if status.state == StateName::Standby && self.configuration().worker_group.is_empty() {
             return conflict(&format!(
                 "flow {id} is not running on this instance, which is a standby; send the request to the instance that runs it"
             ));
@@ -249,16 +251,9 @@ impl Control {
         let mut known = copied.chain(orphans.map(|one| (&one.topic, &one.remote_topic)));
         let configured = policy.map(|policy| policy.remote_topic(flow.name_of_source(), topic));
         // The flow knows no topic of a source that was replaced by an empty cluster.
-        let unknown = configured
-            .as_ref()
-            .filter(|_| rescue == Rescue::Restore && self.configuration().worker_group.is_empty());
-        let remote = known.find(|(name, _)| *name == topic).map(|(_, remote)| remote).or(unknown);
+        let unknown = configured.as_ref().filter(|_| rescue == Rescue::Restore);
+        let remote = known.find(|(name, _)| *name == topic).map(|(_, remote)| remote).or(stored).or(unknown);
         let Some(remote) = remote.filter(|_| is_selected) else {
-            if is_selected && !self.configuration().worker_group.is_empty() {
-                return conflict(&format!(
-                    "its copy is not running on this instance; send the request to a worker on which `strait status {id} partitions` lists the topic"
-                ));
-            }
             return Err(ControlError::NoTopic(format!(
                 "flow {id} does not copy a topic `{topic}` on this daemon"
             )));

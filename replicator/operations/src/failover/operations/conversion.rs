@@ -91,16 +91,6 @@ impl FailoverOperations {
         let leg = Leg::new(&self.context, flow, sides.source, sides.target.clone());
         let topics =
             async { plan(&leg?).await }.await.map_err(|error| ControlError::Conflict(error.reason))?;
-        let is_replaced = |one: &&ConvertedTopic| one.action == ConversionAction::Recopy;
-        if let Some(one) =
-            topics.iter().find(is_replaced).filter(|_| !control.configuration().worker_group.is_empty())
-        {
-            return Err(ControlError::Conflict(format!(
-                "topics such as {} need a recopy, which only a worker that copies them can do. Run `strait flow update {id} \
-                 standby=true`, and then `strait repair recopy` for each topic that stops as `diverged`",
-                one.topic
-            )));
-        }
         // The earlier copies end with the change, so the new ones must be possible.
         require(&sides.target, &standby.target, &needs(&standby, &topics))
             .await

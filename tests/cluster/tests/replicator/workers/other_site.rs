@@ -7,8 +7,9 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{Kafka, OURS};
+use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{binary, topic};
+use strait_cluster_tests::{admin, binary, numbered, topic};
 
 use super::{TOPIC, start_at_sites};
 
@@ -51,6 +52,55 @@ fn a_worker_without_shards_hides_no_failed_check_and_no_lost_site() -> Result<()
     let list = workers[WEST].wait_answer("/v1/workers", |list| count(list) == Some(2))?;
     ensure!(list["errors"][0].as_str().is_some_and(|error| error.starts_with("target east: ")), "{list}");
     Ok(())
+}
+
+#[test]
+fn a_worker_without_shards_converts_a_flow_and_restores_a_deleted_topic() -> Result<()> {
+    let (world, east, west) = (World::enter(), Kafka::start(OURS)?, Kafka::start(OURS)?);
+    topic::create(&east, TOPIC, 2, &[])?;
+    numbered::fill(&east, TOPIC, "record", 0..10);
+    // The first copy gets other offsets, so the conversion has to replace it.
+    admin::delete_records(&east, TOPIC, 0, 3)?;
+    let plan = |instance: &str| Plan {
+        instance: instance.to_owned(),
+        worker_group: "strait".to_owned(),
+        site: instance.to_owned(),
+        ..Plan::one_flow(&east.address(), &west.address(), TOPIC).with("rename = \"identity\"")
+    };
+    let mut workers = Vec::new();
+    for site in ["west", "east"] {
+        std::fs::create_dir(world.folder().join(site))?;
+        workers.push(Strait::start(&world.folder().join(site), &plan(site))?);
+    }
+    workers[WEST].wait_answer(&format!("/v1/flows/{FLOW}"), |flow| flow["state"] == "running")?;
+    workers[EAST].wait_answer(&format!("/v1/flows/{FLOW}"), |flow| flow["state"] == "standby")?;
+    let address = workers[EAST].address();
+    let run = |line: &str| {
+        let done =
+            Command::new(binary::path()).args(line.split(' ')).env("STRAIT_ADDRESS", &address).output()?;
+        ensure!(done.status.success(), "{line}: {}", String::from_utf8_lossy(&done.stderr));
+        Ok(())
+    };
+    let ensure_equal = || {
+        for cluster in [&east, &west] {
+            let (values, bounds) = (numbered::values(cluster, TOPIC)?, topic::bounds(cluster, TOPIC)?);
+            ensure!(
+                values == numbered::expected("record", 3..10) && bounds[&0].1 == 10,
+                "{values:?} {bounds:?}"
+            );
+        }
+        Ok(())
+    };
+    run("flow wait --timeout 120s")?;
+    ensure!(topic::bounds(&west, TOPIC)?[&0] == (0, 7));
+    run("flow convert --yes")?;
+    ensure_equal()?;
+
+    admin::delete(&east, TOPIC)?;
+    workers[EAST].wait_answer("/v1/health", |health| health.to_string().contains("strait repair restore"))?;
+    run(&format!("repair restore {FLOW} {TOPIC} --yes"))?;
+    run("flow wait --timeout 120s")?;
+    ensure_equal()
 }
 
 #[test]

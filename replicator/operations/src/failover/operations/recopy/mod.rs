@@ -30,7 +30,7 @@ use super::producer::produce;
 use super::progress::Leg;
 use super::saved_topic::{self, with_origin};
 use super::steps::Steps;
-use crate::control::{ControlError, DeletedTopic, How, PlannedRecopy, Rescue};
+use crate::control::{ControlError, DeletedTopic, How, PlannedRecopy, Rescue, Sides};
 use crate::permissions::needs::{Need, Operation};
 use crate::permissions::require;
 use crate::traces::SAVED;
@@ -76,7 +76,10 @@ impl FailoverOperations {
         let flow = control.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
         let saves = rescue != Rescue::Discard;
         self.check_replaceable(&flow, Some(topic), saves).await?;
-        let planned = control.plan_recopy((id, topic), rescue, how).await?;
+        let sides = control.sides(id).await?;
+        let stored = Box::pin(self.stored_copy(&sides, topic)).await;
+        let stored = stored.map_err(|error| ControlError::Unfinished(error.reason))?;
+        let planned = control.plan_recopy(sides, (topic, stored.as_ref()), rescue, how).await?;
         check_permissions(&planned, rescue).await?;
         // Two restores at once would produce each record twice.
         let Ok(_alone) = self.lock_of(&format!("{id}/{topic}")).try_lock_owned() else {
@@ -94,6 +97,17 @@ impl FailoverOperations {
         };
         let before_copy = Box::pin(old_offsets::delete(&planned));
         control.recopy((&planned, rescue), how, rescued, before_copy, &was_changed).await
+    }
+
+    /// The remote topic for which the flow has positions of `topic`. Only a worker needs to ask, because its status lacks the other shards.
+    async fn stored_copy(&self, sides: &Sides, topic: &str) -> Result<Option<String>, NotDone> {
+        if self.context.control.configuration().worker_group.is_empty() {
+            return Ok(None);
+        }
+        let leg = Leg::new(&self.context, sides.flow.clone(), sides.source.clone(), sides.target.clone())?;
+        let mut positions = leg.stored_as(|position| position.remote_topic.clone()).await?.into_iter();
+        let found = positions.find(|((name, _), _)| name == topic);
+        Ok(found.map(|(_, remote)| remote.map_or_else(|| leg.remote_topic(topic), |name| name.to_string())))
     }
 
     pub(super) async fn rescue(
