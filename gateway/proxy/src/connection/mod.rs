@@ -39,7 +39,7 @@ use outbox::Outbox;
 use requests::Requests;
 use responses::Responses;
 
-/// For a TLS handshake, and for each step of a login.
+/// For a TLS handshake, and for a login.
 const LOGIN_LIMIT: Duration = Duration::from_secs(30);
 /// For a connection without a request, and for a peer that reads nothing. It is Kafka's default for `connections.max.idle.ms`.
 const IDLE_LIMIT: Duration = Duration::from_secs(600);

@@ -8,7 +8,7 @@ use strait_gateway_core::{Action, Gate, Incoming, Need, Now, Pass, Session};
 use strait_replicator_flow::clock::unix_ms;
 use strait_server::{Frame, Frames, ReadHalf};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::greeting::ToBroker;
 use super::mapped_login::MappedLogin;
@@ -52,10 +52,12 @@ pub(super) async fn next_frame(
         (true, None) => timeout(IDLE_LIMIT, read)
             .await
             .unwrap_or_else(|_| Err(Closed::new(Reason::Idle, "the client has sent no request"))),
-        (false, _) => timeout(LOGIN_LIMIT, read)
-            .await
-            .unwrap_or_else(|_| Err(Closed::new(Reason::Login, "the client has not logged in"))),
+        (false, _) => timeout(LOGIN_LIMIT, read).await.unwrap_or_else(|_| Err(not_logged_in())),
     }
+}
+
+fn not_logged_in() -> Closed {
+    Closed::new(Reason::Login, "the client has not logged in")
 }
 
 /// The loop from the client to the broker.
@@ -69,6 +71,8 @@ pub(super) struct Requests<'a> {
     client: Option<CountedClient<'a>>,
     /// The pass of an EndTxn after which the client must not begin another transaction yet.
     ended_with: Option<Pass>,
+    /// Requests that bring the login no further, such as ApiVersions, must not keep the connection open.
+    login_deadline: Option<Instant>,
 }
 
 /// Why the loop stops reading although the connection is intact.
@@ -92,7 +96,16 @@ impl<'a> Requests<'a> {
         outbox: Outbox<ToBroker>,
         owing: mpsc::Sender<Owed>,
     ) -> Self {
-        Self { link, frames, outbox, owing, unanswered: Vec::new(), client: None, ended_with: None }
+        Self {
+            link,
+            frames,
+            outbox,
+            owing,
+            unanswered: Vec::new(),
+            client: None,
+            ended_with: None,
+            login_deadline: None,
+        }
     }
 
     /// Runs until `stop` completes or the term ends. The responses that are still owed can then be read for as long as the result lives.
@@ -133,7 +146,15 @@ impl<'a> Requests<'a> {
 
     async fn read(&mut self) -> Result<Frame, Closed> {
         let login = self.session(|session| (session.is_logged_in(), session.expects_bare_token()));
-        next_frame(self.link.instance, self.frames, Some(login)).await
+        self.login_deadline =
+            (!login.0).then(|| self.login_deadline.unwrap_or_else(|| Instant::now() + LOGIN_LIMIT));
+        let read = next_frame(self.link.instance, self.frames, Some(login));
+        match self.login_deadline {
+            None => read.await,
+            // A timeout does not end a read whose frame has arrived already.
+            Some(deadline) if deadline <= Instant::now() => Err(not_logged_in()),
+            Some(deadline) => timeout_at(deadline, read).await.unwrap_or_else(|_| Err(not_logged_in())),
+        }
     }
 
     async fn flush(&mut self) -> Result<(), Closed> {
