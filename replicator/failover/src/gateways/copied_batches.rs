@@ -15,7 +15,7 @@ use super::{LastBatch, Producer, Term};
 use crate::Place;
 
 /// Clients have given up the batches from before a switch by then. Later, a broker may also have forgotten an idle producer.
-pub const SEQUENCES_MS: i64 = 300_000;
+pub const SEQUENCES_MS: i64 = ProducerRun::KEPT_MS;
 /// Clients wait while the producers of all partitions are stored and read, and each takes about 50 bytes.
 pub const MOST_SEQUENCES: usize = 50_000;
 

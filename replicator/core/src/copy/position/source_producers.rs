@@ -15,8 +15,6 @@ use crate::state_record::codec::{Reader, Writer};
 
 /// A position keeps the producers that wrote last. Each takes about 20 bytes.
 const MOST_PRODUCERS: usize = 256;
-/// By then, a producer with default settings has had a response from the source, or has given its batch up.
-const KEPT_MS: i64 = 300_000;
 
 /// The newest records of one producer in a partition. Their sequences have no gap, and all of them were copied.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,6 +31,8 @@ pub struct ProducerRun {
 }
 
 impl ProducerRun {
+    /// By then, a producer with default settings has had a response, or has given its batch up.
+    pub const KEPT_MS: i64 = 300_000;
     /// So many producers are kept however long they have been idle. A position with fewer has forgotten none.
     pub const ALWAYS_KEPT: usize = 32;
 
@@ -169,7 +169,8 @@ impl SourceProducers {
     /// partition has fetched.
     pub(in crate::copy) fn store(&mut self, clock_ms: i64) -> ProducerRuns {
         let is_active = |since_ms: &mut Option<i64>| {
-            clock_ms == i64::MIN || clock_ms.saturating_sub(*since_ms.get_or_insert(clock_ms)) < KEPT_MS
+            clock_ms == i64::MIN
+                || clock_ms.saturating_sub(*since_ms.get_or_insert(clock_ms)) < ProducerRun::KEPT_MS
         };
         let active: usize =
             self.passed.iter_mut().map(|(_, since_ms)| usize::from(is_active(since_ms))).sum();
@@ -234,7 +235,7 @@ mod tests {
         assert_eq!((kept.len(), kept.last()), (MOST_PRODUCERS, Some(&(256, 9, 10))));
         producers.on_fetched(10_000, [header(10_000, 5, 10)].iter());
         producers.on_copied(10_010);
-        let kept = stored(&mut producers, KEPT_MS);
+        let kept = stored(&mut producers, ProducerRun::KEPT_MS);
         assert_eq!((kept.len(), kept[4]), (ProducerRun::ALWAYS_KEPT, (5, 19, 20)));
     }
 }

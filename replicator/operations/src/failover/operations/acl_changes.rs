@@ -18,13 +18,11 @@ use tokio::time::timeout;
 use super::FailoverOperations;
 use super::grants::read_acls;
 use super::outcome::NotDone;
-use super::producer_configs;
 use super::progress::Leg;
 use super::steps::Steps;
 use crate::control::{Control, Document};
 use crate::failover::cluster_acls::{self, StoredAcl, likely_own_principal};
 use crate::failover::context::FailoverContext;
-use crate::periodic::Periodic;
 
 /// The ACLs of a cluster's topics when clients arrived there. It is stored at that cluster, and is lost or restored with its ACLs.
 const AT_ARRIVAL: &Document<Vec<StoredAcl>> = &Document::new("acls-at-arrival");
@@ -32,7 +30,6 @@ const CHANGES: &Document<StoredChanges> = &Document::new("operation-acl-changes"
 
 /// The changes at a flow's source so far, for a failover, which cannot read them there.
 const FOR_FAILOVER: &Document<StoredChanges> = &Document::new("pair-acl-changes");
-const INTERVAL: Duration = Duration::from_secs(10);
 /// How long a planned move waits for the last pass of the ACL sync.
 const LAST_PASS_LIMIT: Duration = Duration::from_secs(10);
 
@@ -212,41 +209,8 @@ async fn read_changes(
     })
 }
 
-/// Keeps storing the changes at each active cluster, for the day when it no longer answers.
-pub(super) async fn keep_stored(operations: &FailoverOperations) {
-    let context = &operations.context;
-    let mut task = Periodic::new(
-        &context.status,
-        INTERVAL,
-        "failed to store the ACLs and configs that a failover would apply, retrying",
-    );
-    loop {
-        task.next_round().await;
-        for flow in &context.control.applied_flows().flows {
-            if !flow.paused && !context.is_away(&flow.source) {
-                task.report(&flow.id(), store_for_failover(operations, flow).await);
-            }
-        }
-    }
-}
-
-async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Result<(), NotDone> {
-    let (context, id) = (&operations.context, flow.id());
-    let record = context.control.placement(flow);
-    let has_clients = |record: &Placement| record.writes_at(None) == Some(&flow.source) || record.is_split();
-    let is_active =
-        !operations.runs(flow) && record.as_ref().is_ok_and(|record| record.as_ref().is_none_or(has_clients));
-    // The daemon that runs the flow does it, with the flow's connections.
-    let Some(handle) = context.synced_here(&id).filter(|_| is_active) else { return Ok(()) };
-    let leg = &Leg::new(context, flow.clone(), handle.source, handle.target)?;
-    // A topic whose configs Strait may not read must not keep the ACLs from being stored.
-    let (configs, acls) =
-        tokio::join!(producer_configs::store_due(context, leg), store_changes(operations, leg, record));
-    let first_copies = crate::failover::first_copies::store(context, &id).await.map_err(NotDone::not_yet);
-    acls.and(configs).and(first_copies).and(super::own_configs::store(context, leg).await)
-}
-
-async fn store_changes(
+/// Stores the changes at the active cluster, for a failover.
+pub(super) async fn store_changes(
     operations: &FailoverOperations,
     leg: &Leg,
     record: Result<Option<Placement>, UnknownSide>,

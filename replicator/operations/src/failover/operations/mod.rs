@@ -128,6 +128,8 @@ mod rewinds;
 mod reconciler;
 // Stopping and starting flows.
 mod running;
+// What only the active side can tell, stored at the standby.
+mod source_facts;
 // Unsent records that stay at the standby.
 mod aside;
 // The Schema Registries of both sides.
@@ -356,7 +358,7 @@ impl FailoverOperations {
             self.source_growth.watch(self),
             grants::keep_stored(context),
             rewinds::keep_stored(context),
-            acl_changes::keep_stored(self)
+            source_facts::keep_stored(self)
         );
     }
 
