@@ -87,7 +87,7 @@ async fn until_stopped(
     let tls = settings
         .tls
         .as_ref()
-        .map(Tls::new)
+        .map(|tls| Tls::new(tls, &instance.address))
         .transpose()
         .map_err(|reason| GatewayError::Settings(format!("gateway.tls: {reason}")))?;
     let ports = bind_all(&settings, &instance.addresses).await?;

@@ -23,14 +23,11 @@ use crate::instance::lock;
 use crate::issuer::{Issuer, Subject};
 use crate::metrics::Reason;
 
-const OWN_KEY: &str = "certificate_file";
-
 /// What the files of `[gateway.tls]` have.
 struct Loaded {
     config: Arc<ServerConfig>,
     issuer: Option<Arc<Issuer>>,
-    /// The certificates in each file, by the key that names it.
-    chains: Vec<(&'static str, Vec<CertificateDer<'static>>)>,
+    certificates: Vec<Certificate>,
 }
 
 /// TLS at all ports of the gateway. Its files are read again when they change.
@@ -56,15 +53,16 @@ impl CertifiedClient {
 }
 
 impl Tls {
-    /// Reads the files for the first time. Blocks.
-    pub(crate) fn new(settings: &GatewayTls) -> Result<Self, String> {
+    /// Reads the files for the first time. Blocks. `address` is the one that the gateway advertises.
+    pub(crate) fn new(settings: &GatewayTls, address: &str) -> Result<Self, String> {
         let subjects = settings
             .client_subjects
             .iter()
             .map(|pattern| full_match(pattern).map_err(|error| error.to_string()))
             .collect::<Result<_, _>>()?;
         let (files, settings) = (settings.files(), settings.clone());
-        let source = Source::new(files, move || load(&settings).map_err(|error| error.to_string()));
+        let host = address.rsplit_once(':').unwrap_or_default().0.replace("{id}", "1");
+        let source = Source::new(files, move || load(&settings, &host).map_err(|error| error.to_string()));
         Ok(Self {
             loaded: Arc::new(Reloaded::new("the gateway's certificates", source)?),
             subjects,
@@ -93,18 +91,9 @@ impl Tls {
         Some(CertifiedClient { subject: lock(&self.last_subject).clone()?, issuer })
     }
 
-    /// The certificates that the gateway presents to its clients and to the brokers. `host` is the one that it advertises.
-    pub(crate) async fn certificates(&self, host: &str) -> Vec<Certificate> {
-        let (loaded, host) = (self.loaded.current().await, host.replace("{id}", "1"));
-        let described = loaded.chains.iter().filter_map(|(key, chain)| {
-            let lacks_name = *key == OWN_KEY && !chain.first().is_some_and(|own| is_valid_for(own, &host));
-            Some(Certificate {
-                key: (*key).to_owned(),
-                ends_at_ms: chain.iter().filter_map(end_of).min()?,
-                lacks_name: lacks_name.then(|| host.clone()),
-            })
-        });
-        described.collect()
+    /// The certificates that the gateway presents to its clients and to the brokers.
+    pub(crate) async fn certificates(&self) -> Vec<Certificate> {
+        self.loaded.current().await.certificates.clone()
     }
 
     /// The issuer could vouch for any subject, including that of a super user. So only the configured ones pass.
@@ -124,6 +113,11 @@ impl Tls {
     }
 }
 
+/// The certificates in the file that `key` names.
+fn describe(key: &str, chain: &[CertificateDer<'_>], lacks_name: Option<String>) -> Option<Certificate> {
+    Some(Certificate { key: key.to_owned(), ends_at_ms: chain.iter().filter_map(end_of).min()?, lacks_name })
+}
+
 fn end_of(certificate: &CertificateDer<'_>) -> Option<i64> {
     let end = x509_cert::Certificate::from_der(certificate).ok()?.tbs_certificate().validity().not_after;
     end.to_unix_duration().as_millis().try_into().ok()
@@ -134,10 +128,13 @@ fn is_valid_for(certificate: &CertificateDer<'_>, host: &str) -> bool {
     parsed.is_some_and(|(certificate, name)| verify_server_name(&certificate, &name).is_ok())
 }
 
-fn load(settings: &GatewayTls) -> Result<Loaded, Box<dyn std::error::Error>> {
+fn load(settings: &GatewayTls, host: &str) -> Result<Loaded, Box<dyn std::error::Error>> {
     let Identity { chain, key } = settings.identity()?;
-    let (issuer, mut chains) = (settings.issuer()?, vec![(OWN_KEY, chain.clone())]);
-    chains.extend(issuer.as_ref().map(|issuer| ("issuer_certificate_file", issuer.chain.clone())));
+    let issuer = settings.issuer()?;
+    let lacks_name = (!chain.first().is_some_and(|own| is_valid_for(own, host))).then(|| host.to_owned());
+    let own = describe("certificate_file", &chain, lacks_name);
+    let of_issuer =
+        issuer.as_ref().and_then(|issuer| describe("issuer_certificate_file", &issuer.chain, None));
     let mut tls = TlsSettings::new(chain, key);
     if let Some(authorities) = settings.client_authorities() {
         let mut roots = RootCertStore::empty();
@@ -147,6 +144,6 @@ fn load(settings: &GatewayTls) -> Result<Loaded, Box<dyn std::error::Error>> {
     Ok(Loaded {
         config: tls.server_config()?,
         issuer: issuer.map(Issuer::new).transpose()?.map(Arc::new),
-        chains,
+        certificates: own.into_iter().chain(of_issuer).collect(),
     })
 }

@@ -65,8 +65,7 @@ pub(crate) async fn run(instance: &Instance, tls: Option<&Tls>) {
         let mut certified = None;
         if let Some(tls) = tls {
             certified = tls.last_client().await;
-            let certificates =
-                tls.certificates(instance.address.rsplit_once(':').unwrap_or_default().0).await;
+            let certificates = tls.certificates().await;
             lock(&instance.clients).certificates = certificates;
         }
         if let Some((route, _)) = instance.traffic.current_route() {
