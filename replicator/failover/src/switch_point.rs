@@ -65,6 +65,14 @@ impl SwitchPoint {
         self.topic_ids.retain(|topic, _| at_target.contains(topic));
     }
 
+    /// Forgets a remote topic, as if clients had created it after the move.
+    pub fn forget(&mut self, remote_topic: &str) {
+        for ends in [&mut self.ends, &mut self.short_ends, &mut self.long_ends] {
+            ends.remove(remote_topic);
+        }
+        self.topic_ids.remove(remote_topic);
+    }
+
     /// Compares the `ends` of remote partitions with the offsets at which the flow's copies should end. Returns the number of offsets that
     /// each short partition lacks.
     pub fn note_short_ends(&mut self, ends: &Offsets, copied_until: &Offsets) -> Offsets {

@@ -155,8 +155,7 @@ async fn choose(
         let is_discarded = facts.copied.is_some() && valid.is_none() && stored.is_some();
         facts.is_recreated = opened_id.map_or(is_discarded, |id| *id != topic.id.to_string());
         facts.is_home_recreated = recreated.contains(place);
-        // A recopy has replaced the remote topic too, so it has no older records.
-        facts.is_home_replaced = starting.replaced.contains(&place.0) && !is_discarded;
+        facts.is_home_replaced = starting.replaced.contains(&place.0);
         facts.is_home_missing = !home_ends.contains_key(place);
         facts.home_end = home_ends.get(place).copied().unwrap_or(0);
         facts.remote_start = remote_starts.get(&remote).copied();

@@ -369,6 +369,32 @@ fn deleted_topics_return_with_their_offsets_timestamps_and_configs() -> Result<(
     Ok(())
 }
 
+/// The new topic has a partition that the move has never seen, and partitions without records.
+#[test]
+fn a_move_back_passes_after_a_recopy_of_a_topic_with_more_partitions() -> Result<()> {
+    for settings in ["standby = true", "rename = \"identity\""] {
+        let world = World::enter();
+        let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+        let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+        let strait = Strait::start(world.folder(), &plan.with(settings))?;
+        await_protection(&strait)?;
+        expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+        await_protection(&strait)?;
+        admin::delete(&west.kafka, "payments")?;
+        topic::create(&west.kafka, "payments", PARTITIONS + 1, &[])?;
+        west.write("payments", "b", 1, false)?;
+        until("the stop", || expect(&strait, "status", 0, &["repair recopy west--east payments"]))?;
+        expect(&strait, "repair recopy payments --yes", 0, &["__strait_saved.payments"])?;
+        await_protection(&strait)?;
+        expect(&strait, "move --to east --yes", 0, &["result: passed"])?;
+        east.write("payments", "c", 2, false)?;
+        await_records(&west, "payments", 3)?;
+        ensure!(east.values("payments")?.len() == 3, "{settings}");
+        await_protection(&strait)?;
+    }
+    Ok(())
+}
+
 #[test]
 fn the_next_step_mends_a_topic_that_is_recreated_while_clients_are_away() -> Result<()> {
     let world = World::enter();

@@ -3,6 +3,8 @@
 
 // Which records only the standby has.
 mod comparison;
+// What earlier moves have stored about the topic.
+mod earlier_moves;
 // The offsets between restored records.
 mod gaps;
 // The restored records of one partition.
@@ -95,7 +97,11 @@ impl FailoverOperations {
             // A failover may have begun meanwhile.
             self.check_replaceable(&flow, Some(topic), saves).await.map(|()| rescued)
         };
-        let before_copy = Box::pin(old_offsets::delete(&planned));
+        let before_copy = Box::pin(async {
+            let forgotten = earlier_moves::forget(&self.context, &planned).await;
+            forgotten.map_err(|error| ControlError::Unfinished(error.reason))?;
+            old_offsets::delete(&planned).await
+        });
         control.recopy((&planned, rescue), how, rescued, before_copy, &was_changed).await
     }
 
