@@ -162,16 +162,15 @@ impl Applications<'_> {
     pub fn acls_to_grant(&self, source: &ClusterAcls) -> BTreeSet<ApplicationAcl> {
         let (denials, mut granted) = (source.denials(), BTreeSet::new());
         for allow in self.needed(source) {
-            let operation = allow.kind.operation();
             let denies = denials.iter().copied().filter(|acl| {
                 let principals = [acl.principal.as_str(), allow.principal.as_str()];
                 acl.kind == allow.kind
-                    && acl.operation.grants(operation)
+                    && (allow.operation == Operation::ALL || acl.operation.grants(allow.operation))
                     && acl.pattern.overlaps(&allow.pattern)
                     && (acl.principal == allow.principal || principals.contains(&EVERYBODY))
             });
             if denies.clone().all(|deny| !deny.host.contains('/')) {
-                granted.extend(denies.cloned().chain([ApplicationAcl { operation, ..allow.clone() }]));
+                granted.extend(denies.cloned().chain([allow.clone()]));
             }
         }
         granted
@@ -315,7 +314,10 @@ mod tests {
                 .acls_to_grant(&source)
         };
         let everything = ApplicationAcl { operation: Operation::ALL, ..allow.clone() };
-        assert_eq!(granted(&[everything, deny(ANY_HOST)]), [allow.clone(), deny(ANY_HOST)].into());
+        let of_deletion = ApplicationAcl { operation: Operation(6), ..deny(ANY_HOST) };
+        let restricted = [everything, deny(ANY_HOST), of_deletion.clone()];
+        assert_eq!(granted(&restricted), restricted.into());
+        assert_eq!(granted(&[allow.clone(), of_deletion]), [allow.clone()].into());
         assert_eq!(granted(&[allow, deny("10.0.0.0/8")]), BTreeSet::new());
     }
 
