@@ -187,6 +187,9 @@ pub struct FlowStatus {
     /// When all that was older was at the target, as an earlier process wrote it down; milliseconds since 1970.
     #[serde(skip)]
     pub proven_at_ms: Option<i64>,
+    /// When a move brought all clients to the source, or began to. What they wrote before that is at the target, where they worked.
+    #[serde(skip)]
+    pub arrived_at_ms: Option<i64>,
     #[serde(skip)]
     pub buffer_limit_bytes: Option<usize>,
     #[serde(skip)]
@@ -282,6 +285,7 @@ impl DaemonStatus {
             schemas: SchemasStatus::default(),
             rpo_target_ms: None,
             proven_at_ms: None,
+            arrived_at_ms: None,
             buffer_limit_bytes: None,
             buffered_bytes: 0,
             source_link: Link::default(),

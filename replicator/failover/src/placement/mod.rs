@@ -320,6 +320,18 @@ impl Placement {
         self.times.topics.values().copied().fold(self.times.others_ms, i64::max)
     }
 
+    /// If a move has brought all clients to this cluster, or is bringing them: the time before which none of them wrote there.
+    pub fn arrival_ms(&self, cluster: &str) -> Option<i64> {
+        let coming =
+            self.pending().filter(|request| request.origin != cluster && !request.operation.is_partial());
+        let first_ms = self.times.topics.values().copied().fold(self.times.others_ms, i64::min);
+        let arrived_ms = Some(first_ms).filter(|at_ms| *at_ms > 0 && self.has_all_at(cluster));
+        coming
+            .filter(|request| request.is_planned())
+            .and_then(|request| request.leaving_since_ms)
+            .or(arrived_ms)
+    }
+
     pub(crate) fn moved_at_ms(&self, topic: &str) -> i64 {
         self.times.topics.get(topic).copied().unwrap_or(self.times.others_ms)
     }

@@ -3,6 +3,9 @@
 //! That record is not read. It is younger than the moment when everything was at the target, and than the last record that
 //! the target acknowledged, as far as producers' clocks are right: the later of both tells its age. Before this process knows
 //! either, an earlier one does (`FlowStatus::proven_at_ms`).
+//!
+//! A flow that has rested while clients were away seems to be behind by their whole stay, until it has passed the copies that came back.
+//! So the time since their arrival is a limit too (`FlowStatus::arrived_at_ms`).
 
 use std::collections::BTreeMap;
 
@@ -20,15 +23,20 @@ pub struct Rpo<'a> {
 
 impl<'a> Rpo<'a> {
     pub fn of(flow: &'a FlowStatus, counts: &ByTopic, now_ms: i64) -> Self {
+        let since = |at_ms| seconds_since(at_ms, now_ms);
         let since_proven =
-            flow.proven_at_ms.filter(|_| !flow.is_resting()).map(|at_ms| seconds_since(at_ms, now_ms));
+            flow.proven_at_ms.max(flow.arrived_at_ms).filter(|_| !flow.is_resting()).map(since);
+        let since_arrival = flow.arrived_at_ms.map_or(f64::INFINITY, since);
         let mut by_topic: BTreeMap<&str, Option<f64>> = BTreeMap::new();
         for partitions in flow.partitions.chunk_by(|one, next| one.topic == next.topic) {
             let topic = partitions[0].topic.as_str();
             let (counts, of_topic) = (counts.get(topic), by_topic.entry(topic).or_insert(Some(0.0)));
             for partition in partitions {
                 let counted = counts.and_then(|counts| counts.get(&partition.partition));
-                *of_topic = worst(*of_topic, of_partition(partition, counted, since_proven, now_ms));
+                // A partition that is being copied may be bringing older records again, which the target has lost.
+                let limit = if partition.has_come_near.is_none() { since_arrival } else { f64::INFINITY };
+                let seconds = of_partition(partition, counted, since_proven, now_ms);
+                *of_topic = worst(*of_topic, seconds.map(|seconds| seconds.min(limit)));
             }
         }
         Self {
@@ -144,6 +152,21 @@ mod tests {
         assert_eq!(of_flow(), None);
         status.update("a--b", |flow| flow.proven_at_ms = Some(40_000));
         assert_eq!(of_flow(), Some(60.0));
+    }
+
+    #[test]
+    fn the_stay_of_clients_at_the_target_is_no_lag() {
+        let status = DaemonStatus::default();
+        status.add("a--b", "a", "b");
+        let mut flow = status.flow("a--b").expect("the flow");
+        (flow.proven_at_ms, flow.arrived_at_ms) = (Some(0), Some(98_000));
+        assert_eq!(Rpo::of(&flow, &ByTopic::new(), 100_000).of_flow(), Some(2.0));
+        for (has_come_near, expected) in [(None, 2.0), (Some(false), 90.0)] {
+            let mut partition = PartitionStatus::new(("orders", 0), "orders", Some(1), None, Instant::now());
+            (partition.lag_seconds, partition.has_come_near) = (Some(90.0), has_come_near);
+            flow.partitions = vec![partition];
+            assert_eq!(Rpo::of(&flow, &ByTopic::new(), 100_000).of_flow(), Some(expected));
+        }
     }
 
     #[test]

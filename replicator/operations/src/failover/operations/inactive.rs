@@ -51,10 +51,11 @@ impl FailoverOperations {
                 "new records of topics that have moved to {target} have no copy; when {source} answers, run `strait failover reverse {id}` unless \
                  that operation has already begun{failure}"
             ));
-            (inactive, absence.holds_groups(), problem)
+            let arrived_at_ms = absence.placement.and_then(|placement| placement.arrival_ms(source));
+            (inactive, absence.holds_groups(), problem, arrived_at_ms)
         });
         self.context.status.update(&id, |status| {
-            (status.inactive, status.holds_groups, status.moved_topics_problem) = shown;
+            (status.inactive, status.holds_groups, status.moved_topics_problem, status.arrived_at_ms) = shown;
         });
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use rdkafka::Message;
@@ -367,6 +368,29 @@ fn deleted_topics_return_with_their_offsets_timestamps_and_configs() -> Result<(
         ensure!(!log.contains("ERROR"), "{log}");
     }
     Ok(())
+}
+
+#[test]
+fn a_stay_at_the_standby_does_not_count_as_lag_in_the_move_back() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (start_east()?, Site::start(OURS, Authorizer::Strict)?);
+    let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
+    let strait = Strait::start(world.folder(), &plan.with("standby = true"))?;
+    await_protection(&strait)?;
+    expect(&strait, "move --to west --yes", 0, &["result: passed"])?;
+    west.write("payments", "b", 2, false)?;
+    await_protection(&strait)?;
+    let begun = Instant::now();
+    std::thread::scope(|scope| {
+        let moving = scope.spawn(|| expect(&strait, "move --to east --yes", 0, &["result: passed"]));
+        until("the end of the move", || {
+            let seconds = strait.get("/v1/flows/east--west/rpo")?["seconds"].as_f64().unwrap_or(0.0);
+            assert!(seconds <= begun.elapsed().as_secs_f64(), "{seconds} s after {:?}", begun.elapsed());
+            ensure!(moving.is_finished(), "it is running");
+            Ok(())
+        })?;
+        moving.join().expect("the command")
+    })
 }
 
 /// The new topic has a partition that the move has never seen, and partitions without records.
