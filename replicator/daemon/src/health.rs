@@ -195,6 +195,8 @@ impl HealthSource {
             Scope::OwnShards => (evaluations.latest_here(&status.id), None),
             Scope::WholeFlow => (evaluations.latest(&status.id), evaluations.other_workers(&status.id)),
         };
+        facts.deleted_topics =
+            readiness.iter().flat_map(|latest| deleted_topics(flow, status, latest)).collect();
         if let Some(others) = others {
             facts.runs_elsewhere = !others.is_whole;
             if !self.status.runs_here(&status.id) && !others.facts.is_empty() {
@@ -212,8 +214,6 @@ impl HealthSource {
                 *seconds = Some(seconds.map_or(unreported, |known| known.max(unreported)));
             }
         }
-        facts.deleted_topics =
-            readiness.iter().flat_map(|latest| deleted_topics(flow, status, latest)).collect();
         let readiness = readiness.filter(|latest| {
             moves.iter().flatten().all(|one| {
                 // A move checks the flow that its last step has started. A failure may be from before that start.

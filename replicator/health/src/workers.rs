@@ -17,6 +17,8 @@ pub struct ShardFacts {
     topics: BTreeMap<String, TopicFacts>,
     error: Option<String>,
     uncopied_topics: Vec<(String, String, String)>,
+    #[serde(default)]
+    deleted_topics: Vec<String>,
     failed_syncs: BTreeMap<String, String>,
     failing_task: Option<String>,
     #[serde(default)]
@@ -39,6 +41,7 @@ impl From<FlowFacts> for ShardFacts {
             mut topics,
             error,
             uncopied_topics,
+            deleted_topics,
             failed_syncs,
             failing_task,
             records_per_second,
@@ -53,7 +56,17 @@ impl From<FlowFacts> for ShardFacts {
                 "its worker shows the reason".clone_into(reason);
             }
         }
-        Self { state, topics, error, uncopied_topics, failed_syncs, failing_task, records_per_second, audit }
+        Self {
+            state,
+            topics,
+            error,
+            uncopied_topics,
+            deleted_topics,
+            failed_syncs,
+            failing_task,
+            records_per_second,
+            audit,
+        }
     }
 }
 
@@ -82,6 +95,9 @@ impl FlowFacts {
         self.uncopied_topics.extend(shards.uncopied_topics);
         self.uncopied_topics.sort_by(|one, other| one.0.cmp(&other.0));
         self.uncopied_topics.dedup_by(|one, other| one.0 == other.0);
+        self.deleted_topics.extend(shards.deleted_topics);
+        self.deleted_topics.sort();
+        self.deleted_topics.dedup();
         self.failed_syncs.extend(shards.failed_syncs);
         self.failing_task =
             self.failing_task.take().or(shards.failing_task.map(|task| format!("{task} (on {worker})")));
