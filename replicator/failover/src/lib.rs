@@ -57,7 +57,7 @@ pub mod permissions;
 // What an operation or a drill did, for people and programs.
 pub mod report;
 // Applications of Kafka Streams.
-mod streams;
+pub mod streams;
 // What a returning source has lost.
 pub mod repair;
 // The search for it in both logs.

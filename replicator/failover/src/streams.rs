@@ -2,7 +2,7 @@
 //! `<application.id>-<store>-changelog`.
 
 /// The group whose application keeps its state in this topic, if it is a changelog.
-pub(crate) fn application_of(topic: &str, is_group: impl Fn(&str) -> bool) -> Option<&str> {
+pub fn application_of(topic: &str, is_group: impl Fn(&str) -> bool) -> Option<&str> {
     let name = topic.strip_suffix("-changelog")?;
     // The longest id wins, because `shop-eu-totals-changelog` also begins with `shop-`.
     name.rmatch_indices('-').map(|(end, _)| &name[..end]).find(|id| is_group(id))

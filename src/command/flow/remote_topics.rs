@@ -1,5 +1,7 @@
 //! `strait repair restore`, `recopy` and `prune`, which delete remote topics after a confirmation.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::chosen_topic::matching;
@@ -45,7 +47,21 @@ impl Deletion<'_> {
     pub(super) fn restore(&self, output: Output, topics: &[String]) -> Result<(), Failure> {
         let question =
             "produce these records at the source, and then delete the remote topic and copy it again";
-        self.replace(output, ("restore", &[]), topics, question, &RESTORED)?;
+        let answer = self.replace(output, ("restore", &[]), topics, question, &RESTORED)?;
+        output::tell(
+            "groups continue at their last synced offsets, so they read again what they consumed after that sync",
+        );
+        let answers = answer["topics"].as_array().into_iter().flatten();
+        let named = answers.filter_map(|answer| answer["streams_applications"].as_array()).flatten();
+        if let applications @ [_, ..] =
+            &Vec::from_iter(BTreeSet::from_iter(named.filter_map(Value::as_str)))[..]
+        {
+            output::tell(&format!(
+                "warning: the state of these Kafka Streams applications may be wrong after the restore; if an aggregate has to be exact, \
+                 reset the application and process its input again: {}",
+                applications.join(", ")
+            ));
+        }
         output::tell(&format!(
             "records that had no copy yet are lost, and their number is not known; `strait status {} losses` {} the offsets at which the \
              copy ended",
@@ -66,7 +82,7 @@ impl Deletion<'_> {
                 "save what only this remote topic has, delete it, and copy the source's topic again",
             ),
         };
-        self.replace(output, ("recopy", query), topics, question, &RECOPIED)
+        self.replace(output, ("recopy", query), topics, question, &RECOPIED).map(drop)
     }
 
     fn replace(
@@ -76,10 +92,10 @@ impl Deletion<'_> {
         topics: &[String],
         question: &str,
         columns: &'static Columns,
-    ) -> Result<(), Failure> {
+    ) -> Result<Value, Failure> {
         let (answer, flow) = (self.run(output, request, topics, question, columns)?, self.flow);
         if self.change.is_dry() {
-            return Ok(());
+            return Ok(answer);
         }
         let answers = answer["topics"].as_array().map_or(&[][..], Vec::as_slice);
         for (topic, answer) in topics.iter().zip(answers) {
@@ -99,7 +115,7 @@ impl Deletion<'_> {
         if answers.iter().any(|answer| answer["stays_paused"] != true) {
             output::tell(&format!("the new copy has begun; `strait flow wait {flow}` shows its progress"));
         }
-        Ok(())
+        Ok(answer)
     }
 
     pub(super) fn tell_saved(answer: &Value) {

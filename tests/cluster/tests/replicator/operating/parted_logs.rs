@@ -113,6 +113,24 @@ fn a_deleted_topic_is_restored_with_its_configs_and_groups() {
 }
 
 #[test]
+fn a_restore_names_the_streams_applications_that_read_the_topic() {
+    let site = copied("");
+    for application in ["billing", "search"] {
+        topic::create(&site.east, &format!("{application}-totals-changelog"), 1, &[]).expect("a topic");
+    }
+    groups::commit(&site.east, "search", &[("search-totals-changelog", 0, 0)]).expect("committed");
+    admin::delete(&site.east, "orders").expect("deleted");
+    site.wait_for("status east--west topics --state orphaned -o csv", "orders,east.orders,orphaned");
+    for option in ["--dry-run", "--yes"] {
+        site.expect(
+            &format!("repair restore orders {option}"),
+            0,
+            &["last synced offsets", "input again: billing\n"],
+        );
+    }
+}
+
+#[test]
 fn history_is_restored_behind_new_records_and_no_group_skips_one() {
     let site = copied("");
     groups::commit(&site.east, "audit", &[("orders", 0, 4)]).expect("committed");

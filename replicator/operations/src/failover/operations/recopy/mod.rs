@@ -54,12 +54,15 @@ pub struct Recopied {
     saved_topic: Option<String>,
     /// The groups that have read restored records, and will read them again.
     rereading_groups: Vec<String>,
+    /// The Kafka Streams applications that read the restored topic or keep their state in it. That state may now be wrong.
+    streams_applications: Vec<String>,
     /// The topic was paused before, so its new copy waits until somebody resumes it.
     stays_paused: bool,
 }
 
 impl Recopied {
-    fn take_in(&mut self, Restored { in_place, rereading_groups }: Restored) {
+    fn take_in(&mut self, Restored { in_place, rereading_groups, streams_applications }: Restored) {
+        self.streams_applications = streams_applications;
         (self.renumbered_records, self.rereading_groups) =
             (self.restored_records.saturating_sub(in_place), rereading_groups);
     }
@@ -129,6 +132,7 @@ impl FailoverOperations {
             saved_records: None,
             saved_topic: None,
             rereading_groups: Vec::new(),
+            streams_applications: Vec::new(),
             stays_paused: sides.flow.paused_topics.contains(&deleted.topic),
         };
         if rescue == Rescue::Discard {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use strait_client::NewTopic;
 use strait_failover::group_round::{Commits, Reader};
 use strait_failover::operation::Side;
+use strait_failover::streams::application_of;
 use strait_failover::surplus::{ActiveRecords, Passing};
 use strait_replicator_core::rewrite::SchemaParts;
 use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, ShorterRetention, remote_replicas};
@@ -40,6 +41,7 @@ pub(super) struct Restored {
     pub(super) in_place: u64,
     /// The groups that read restored records again.
     pub(super) rereading_groups: Vec<String>,
+    pub(super) streams_applications: Vec<String>,
 }
 
 /// A restore that is allowed.
@@ -55,6 +57,8 @@ pub(super) struct Restore<'a> {
     /// The offsets that groups get first, wherever the active side has none that can be used. Without one, `auto.offset.reset` could take a
     /// group past records that it has not read.
     beginnings: Commits,
+    /// The applications of Kafka Streams that read the topic or keep their state in it. Their other topics do not go back with it.
+    streams_applications: Vec<String>,
 }
 
 impl<'a> Restore<'a> {
@@ -71,6 +75,7 @@ impl<'a> Restore<'a> {
             passing: BTreeMap::new(),
             rereading: BTreeSet::new(),
             beginnings: Commits::new(),
+            streams_applications: Vec::new(),
         };
         let obstacle = restore.look().await.map_err(|error| ControlError::Unfinished(error.reason))?;
         obstacle.map_or(Ok(restore), |reason| {
@@ -80,7 +85,11 @@ impl<'a> Restore<'a> {
 
     pub(super) fn expected(&self) -> Restored {
         let in_place = self.histories.iter().map(History::planned_in_place).sum();
-        Restored { in_place, rereading_groups: self.rereading.iter().cloned().collect() }
+        Restored {
+            in_place,
+            rereading_groups: self.rereading.iter().cloned().collect(),
+            streams_applications: self.streams_applications.clone(),
+        }
     }
 
     /// A partition without records may still get its end offset back.
@@ -170,6 +179,12 @@ impl<'a> Restore<'a> {
         // The deletion of the topic has taken the offsets of its groups, but not their members.
         let listed =
             list_with_states(&self.leg.source).await.map_err(|error| NotDone::at_cluster(source, &error))?;
+        let readers = BTreeSet::from_iter(moving.iter().map(|group| group.id.as_str()));
+        let is_group = |id: &str| readers.contains(id) || listed.iter().any(|group| group.group_id == id);
+        let at_source = self.leg.source.metadata().await;
+        let of_readers = at_source.topics.keys().filter_map(|name| application_of(name, is_group));
+        let in_doubt = of_readers.filter(|id| readers.contains(id)).chain(application_of(topic, is_group));
+        self.streams_applications = BTreeSet::from_iter(in_doubt).into_iter().map(str::to_owned).collect();
         let with_members = listed.into_iter().filter(|group| !IDLE_STATES.contains(&group.state.as_str()));
         let with_members = BTreeSet::from_iter(with_members.map(|group| group.group_id));
         for Partition { standby, active_start, active_end, .. } in &self.compared.partitions {
@@ -191,6 +206,7 @@ impl<'a> Restore<'a> {
                 }
             }
         }
+        let mut running = BTreeSet::new();
         for history in &self.histories {
             let one = history.of;
             let (partition, first) =
@@ -206,9 +222,8 @@ impl<'a> Restore<'a> {
                 let Some(&read_until) = offsets.get(&there) else { continue };
                 let committed = at_active.get(id).and_then(|group| group.offsets.get(&here));
                 if read_until > first && with_members.contains(id) {
-                    return Ok(Some(format!(
-                        "the group {id} has members at {source}, which would read its history again; stop them first"
-                    )));
+                    running.insert(id.as_str());
+                    continue;
                 } else if read_until <= first && (with_members.contains(id) || !history.is_in_place()) {
                     continue;
                 } else if self.is_behind(partition, committed.copied().unwrap_or(0)).await? {
@@ -221,7 +236,10 @@ impl<'a> Restore<'a> {
                 self.passing.entry(partition).or_default().push((id.clone(), passing, metadata));
             }
         }
-        Ok(None)
+        Ok((!running.is_empty()).then(|| {
+            let groups = Vec::from_iter(running).join(", ");
+            format!("these groups have members at {source}, which would read its history again; stop them first: {groups}")
+        }))
     }
 
     pub(super) async fn perform(
