@@ -35,6 +35,14 @@ impl Control {
         known.changes.keys().flat_map(|alias| known.retired_at(alias)).flat_map(|(_, flows)| flows).collect()
     }
 
+    /// Both directions of the retired pair to which a flow belonged.
+    pub(crate) fn retired_pair(&self, flow: &str) -> Option<[String; 2]> {
+        let known = self.known();
+        let mut pairs =
+            known.changes.keys().flat_map(|alias| known.retired_at(alias)).map(|(_, flows)| flows);
+        pairs.find(|flows| flows.iter().any(|id| id == flow))
+    }
+
     /// Whether the source of a flow stores anything about the flow's pair.
     pub(crate) fn has_history(&self, flow: &Flow) -> bool {
         let (known, owners) = (self.known(), [flow.id(), flow.reversed().id(), flow.pair_id()]);

@@ -129,26 +129,32 @@ impl Traces {
     pub(crate) fn note(&self) -> Option<String> {
         let (alias, topics) = (&self.alias, self.saved_topics.join(", "));
         (!topics.is_empty()).then(|| {
-            format!("{alias} keeps the records that Strait has saved, which may exist nowhere else; delete these topics when you are done: {topics}")
+            format!("{alias} keeps the records that Strait has saved, which may exist nowhere else; delete these topics and their ACLs when you are done: {topics}")
         })
     }
 
-    /// The records of the ACLs are in one of the topics, so those go last.
-    pub(crate) async fn remove(&self) -> Result<(), TraceError> {
+    /// The records of the ACLs are in one of the topics, so those go last. Returns a note for each group that stays for a while.
+    pub(crate) async fn remove(&self) -> Result<Vec<String>, TraceError> {
         let Self { alias, cluster, .. } = self;
         self.obsolete_acls.delete().await?;
         if let Some(adopted) = &self.adopted_acls {
             adopted.forget().await?;
         }
         let groups = cluster.delete_groups(&Vec::from_iter(self.groups.iter().cloned())).await;
+        let mut notes = Vec::new();
         for (group, result) in groups.map_err(|error| TraceError::at(alias, error))? {
-            // Kafka soon drops such a group itself, because it has offsets only in the topics that are deleted next.
-            if let Some(error) = result.err().filter(|error| !error.code.is_authorization()) {
-                return Err(TraceError::at(alias, format!("failed to delete the group {group}: {error}")));
+            match result {
+                Ok(()) => {}
+                // It has offsets only in the topics that are deleted next.
+                Err(error) if error.code.is_authorization() => notes.push(format!(
+                    "Strait may not delete the group {group} at {alias}. It has no offsets left, so Kafka drops it within \
+                     offsets.retention.check.interval.ms, which is 10 minutes by default"
+                )),
+                Err(error) => return Err(TraceError::at(alias, format!("failed to delete the group {group}: {error}"))),
             }
         }
         if self.topics.is_empty() {
-            return Ok(());
+            return Ok(notes);
         }
         let topics = cluster.delete_topics(&Vec::from_iter(self.topics.iter().cloned())).await;
         for (topic, result) in topics.map_err(|error| TraceError::at(alias, error))? {
@@ -156,7 +162,7 @@ impl Traces {
                 TraceError::at(alias, format!("failed to delete the topic {topic}: {error}"))
             })?;
         }
-        Ok(())
+        Ok(notes)
     }
 }
 

@@ -322,7 +322,7 @@ impl FailoverOperations {
 
     /// The reports of a pair, the newest first. They are the same for both of its flows.
     pub fn reports(&self, flow: &str) -> Result<Vec<Report>, OperationError> {
-        let ids = [flow.to_owned(), self.flow(flow)?.reversed().id()];
+        let ids = self.both_directions(flow)?;
         let mut reports: Vec<Report> =
             ids.iter().flat_map(|id| self.context.reports(id, REPORT)).map(Report::judged).collect();
         reports.sort_by_key(|report| std::cmp::Reverse(report.operation.started_at_ms));
@@ -331,8 +331,8 @@ impl FailoverOperations {
 
     /// One of these reports, or the newest if no operation is named. The report of a large flow has many megabytes.
     pub fn report(&self, flow: &str, operation: Option<&str>) -> Result<Option<Report>, OperationError> {
-        let (context, ids) = (&self.context, [self.flow(flow)?.reversed().id(), flow.to_owned()]);
-        let found = ids.iter().filter_map(|id| {
+        let (context, ids) = (&self.context, self.both_directions(flow)?);
+        let found = ids.iter().rev().filter_map(|id| {
             let reported = match operation {
                 Some(operation) => context.reported_operation(id, operation),
                 None => context.reported_operations(id).next(),
@@ -341,6 +341,12 @@ impl FailoverOperations {
         });
         let newest = found.max_by_key(|(_, operation)| operation.started_at_ms);
         Ok(newest.and_then(|(id, operation)| context.report_of(id, &operation)).map(Report::judged))
+    }
+
+    /// The ids under which the reports of a flow's pair are stored. They outlive the retirement of one of its clusters.
+    fn both_directions(&self, flow: &str) -> Result<[String; 2], OperationError> {
+        let running = self.flow(flow).map(|found| [flow.to_owned(), found.reversed().id()]);
+        running.or_else(|error| self.context.control.retired_pair(flow).ok_or(error))
     }
 
     /// What a flow has stored of its offset maps, which is all that a paused flow has. `None` if it has copied nothing.

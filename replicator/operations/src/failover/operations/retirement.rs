@@ -127,7 +127,7 @@ impl FailoverOperations {
             done.removed.extend(traces.list());
             done.notes.extend(traces.note());
             if !how.dry_run {
-                traces.remove().await.map_err(unfinished)?;
+                done.notes.extend(traces.remove().await.map_err(unfinished)?);
             }
         }
         if !how.dry_run {
@@ -223,7 +223,7 @@ impl FailoverOperations {
         (directive.cluster == outward.source).then(|| {
             format!(
                 "the gateway keeps serving {}. Once that cluster has a new standby, restart the gateway's instances one by one with the \
-                 new file; their clients keep running. To do without a standby, connect them directly",
+                 new file. If there is only one, start another first, or clients see a short outage. To do without a standby, connect them directly",
                 outward.source
             )
         })

@@ -161,6 +161,7 @@ fn a_converted_flow_outlives_its_source_and_leaves_nothing_behind() -> Result<()
         0,
         &["created the standby flow west--north", "east is retired"],
     )?;
+    expect(&strait, "failover report east--west", 0, &["Result: passed"])?;
     let history = std::fs::read_to_string(earlier.with_extension("2.html"))?;
     ensure!(history.contains("passed") && !history.contains("1970-"), "{history}");
     ensure!(std::fs::read_to_string(earlier)? == "an earlier export");
