@@ -75,7 +75,7 @@ fn attention(facts: &Facts) -> Option<String> {
                     && (check.found.contains(&format!("it does not copy {topic} back"))
                         || is_written_there && check.found.contains(&format!(" wrote to {topic}-")))
             };
-            check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
+            check.found.contains("has no offset at ") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)
                 || check.found.contains("finds none of its topics") && has_only_second_paths(facts, pair)
                 || check.check == "other_writers"
