@@ -86,6 +86,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             "Then start `strait gateway --config {file}`, and connect clients to {address}."
         ));
     }
+    if checked.is_ok() {
+        output::tell(
+            "When `strait status` says `protected`, rehearse a failover with `strait failover drill`.",
+        );
+    }
     checked
 }
 

@@ -185,7 +185,9 @@ fn unsynced(facts: &Facts, (kind, command): (Kind, &str), one: &Unsynced) -> Dif
     let (active, standby, what) = (&facts.source.alias, &facts.target.alias, &one.what);
     let found = match (&one.active, &one.standby) {
         // The sync does not look for it at the standby, which may have it.
-        _ if one.why == WhyUnsynced::AllowsWrites => format!("{what} is not copied to {standby}"),
+        _ if kind == Kind::Acl && one.why != WhyUnsynced::Failed => {
+            format!("{what} is not copied to {standby}")
+        }
         (Some(here), Some(there)) => format!("{what} is {there} at {standby}, but {here} at {active}"),
         (None, Some(_)) => format!("{standby} has {what}, but {active} does not"),
         (_, None) => format!("{standby} lacks {what}"),

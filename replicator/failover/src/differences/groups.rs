@@ -16,7 +16,7 @@ pub(super) fn compare(facts: &Facts, found: &mut Vec<Difference>) {
         return found.push(Difference::synced_elsewhere(Kind::Group, "the groups"));
     }
     found.extend(outdated(facts));
-    found.extend(known.groups.iter().filter_map(|group| of_group(group, flow)));
+    found.extend(known.groups.iter().filter_map(|group| of_group(group, flow, &facts.target.alias)));
 }
 
 /// The sync deletes no offset, because such a group may work at the standby.
@@ -62,27 +62,33 @@ fn outdated(facts: &Facts) -> Option<Difference> {
 fn of_group(
     GroupFacts { id, state, reason, lacks_offsets, .. }: &GroupFacts,
     flow: &str,
+    standby: &str,
 ) -> Option<Difference> {
     let because = because(reason);
     let (judged, text, fix) = match state {
         GroupState::Synced | GroupState::NotCopied | GroupState::NoOffset => return None,
-        GroupState::NotYetCopied => (State::Lag, format!("group {id} is ahead of the copy{because}"), String::new()),
+        GroupState::NotYetCopied => {
+            (State::Lag, format!("group {id} is ahead of the copy{because}"), String::new())
+        }
         GroupState::ActiveAtTarget => (
             State::Blocking,
-            format!("group {id} has members at the target{because}"),
-            "stop the group's consumers at the target: Strait cannot sync its offsets while they run, and a group must not consume on \
+            format!("group {id} has members at {standby}{because}"),
+            format!(
+                "stop the group's consumers at {standby}: Strait cannot sync its offsets while they run, and a group must not consume on \
              both clusters"
-                .to_owned(),
+            ),
         ),
         GroupState::NoMapping if !lacks_offsets => (
             State::Warning,
-            format!("group {id} keeps the offsets that it has at the target{because}"),
+            format!("group {id} keeps the offsets that it has at {standby}{because}"),
             "make sure that the group can process records twice".to_owned(),
         ),
         GroupState::NoMapping => (
             State::Blocking,
-            format!("group {id} has no offset at the target{because}"),
-            format!("commit an offset at the target with `strait tools group reset`, or add the group to groups_exclude of {flow}"),
+            format!("group {id} has no offset at {standby}{because}"),
+            format!(
+                "commit an offset at {standby} with `strait tools group reset`, or add the group to groups_exclude of {flow}"
+            ),
         ),
         GroupState::Failed => {
             let text = format!("offsets of group {id} can't be synced{because}");
@@ -91,20 +97,23 @@ fn of_group(
         }
         GroupState::AheadAtTarget => (
             State::Warning,
-            format!("group {id} is ahead at the target{because}: it would skip records"),
-            "unless the group has really consumed at the target, reset its offsets there with `strait tools group reset`".to_owned(),
+            format!("group {id} is ahead at {standby}, so it would skip records there"),
+            format!(
+                "this ends when the group catches up. Unless it has really consumed at {standby}, reset its offsets there with \
+                 `strait tools group reset`, to those that `strait status {flow} groups --group {id}` shows"
+            ),
         ),
         GroupState::OtherProtocol => (
             State::Blocking,
-            format!("group {id} is not a consumer group at the target{because}"),
+            format!("group {id} is not a consumer group at {standby}{because}"),
             "rename one of the two groups, or add the group to groups_exclude".to_owned(),
         ),
         GroupState::NotSynced => (
             State::Blocking,
-            format!("offsets of group {id} are not committed at the target{because}"),
+            format!("offsets of group {id} are not committed at {standby}{because}"),
             format!(
                 "for a sink connector, remove `connect-.*` from groups_exclude of {flow}; for a share group, set its offsets \
-                 at the target with kafka-share-groups.sh; add the group to groups_exclude if it does not move"
+                 at {standby} with kafka-share-groups.sh; add the group to groups_exclude if it does not move"
             ),
         ),
     };

@@ -144,7 +144,7 @@ const CASES: &[(&str, State, bool, &str, Fault)] = &[
         facts.synced[0].state = SyncState::Failed("refused".to_owned());
         unsynced(facts, WhyUnsynced::Failed);
     }),
-    ("acl/one", LeftOut, false, "west lacks one ACL", |facts| unsynced(facts, WhyUnsynced::LeftOut)),
+    ("acl/one", LeftOut, false, "is not copied to west", |facts| unsynced(facts, WhyUnsynced::LeftOut)),
     ("acl/one", UntilMove, false, "is not copied to west", |facts| unsynced(facts, WhyUnsynced::AllowsWrites)),
     ("acl/*", LeftOut, false, "sync_topic_acls is off", |facts| facts.synced[0].state = SyncState::Off),
     ("unknown/acl", Unknown, false, "denied", |facts| facts.synced[0].state = SyncState::Failed("denied".to_owned())),

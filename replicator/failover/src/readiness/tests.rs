@@ -440,16 +440,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.access.still_open = Ok(Some("open".to_owned()));
             },
         ),
-        (
-            Check::Groups,
-            Failure,
-            "billing has members at the target",
-            "stop the group's consumers",
-            |facts| {
-                facts.groups.groups = vec![group(GroupState::ActiveAtTarget)];
-            },
-        ),
-        (Check::Groups, Failure, "billing has no offset at the target", "groups_exclude", |facts| {
+        (Check::Groups, Failure, "billing has members at west", "stop the group's consumers", |facts| {
+            facts.groups.groups = vec![group(GroupState::ActiveAtTarget)];
+        }),
+        (Check::Groups, Failure, "billing has no offset at west", "groups_exclude", |facts| {
             facts.groups.groups = vec![group(GroupState::NoMapping)];
         }),
         (Check::Groups, Warning, "it would skip records", "reset its offsets", |facts| {

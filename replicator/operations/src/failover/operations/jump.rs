@@ -199,8 +199,8 @@ impl Steps {
             let partitions = counted(fitted.len(), "partition");
             findings.note(format!(
                 "in {partitions}, the records that were never copied lie within the offset \
-                 range that the failover skipped, and stay at {} only",
-                leg.flow.source
+                 range that the failover skipped, so no other record at {} has their offsets",
+                leg.flow.target
             ));
         }
     }

@@ -10,7 +10,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::super::outcome::{NotDone, counted};
 use super::super::producer::produce;
-use super::super::progress::{Leg, lacks_partition, read_from};
+use super::super::progress::{Leg, lacks_partition, listed, read_from};
 use super::super::steps::Steps;
 use super::super::topic_configs::compacted_topics;
 use super::super::topic_configs::topics_with_config;
@@ -59,6 +59,12 @@ pub(in crate::failover::operations) async fn replay(
             reason: format!("failed to replay the unsent records of {topic}-{partition}: {error}"),
             ..error
         })?;
+    }
+    if topics == Topics::Compacted {
+        findings.note(format!(
+            "an unsent record of a compacted topic is replayed only if its key has no newer value at {alias}; that concerns {}",
+            listed(&Vec::from_iter(compacted))
+        ));
     }
     Ok(Some(format!(
         "produced {records} unsent records of {} again at {alias}",
