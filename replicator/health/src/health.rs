@@ -10,7 +10,7 @@ use crate::copy::{CopyState, Loss, TopicCopy};
 use crate::facts::Facts;
 use crate::operation::RunningOperation;
 use crate::placement::Placement;
-use crate::problem::Problem;
+use crate::problem::{Code, Problem};
 use crate::step::NextStep;
 use crate::text::{counted, time};
 use crate::{flow_problems, gateway, moves};
@@ -99,6 +99,10 @@ impl Protection {
         let mut problems = moves::problems(facts, placement);
         problems.extend(gateway::problems(facts, flow));
         problems.extend(placement.path().flat_map(|hop| flow_problems::of(facts, hop)));
+        if problems.iter().any(|problem| problem.code == Code::GatewayDown) {
+            // This check of readiness would only say it again.
+            problems.retain(|one| (one.code, one.subject.as_str()) != (Code::NotReady, "gateways"));
+        }
         problems.sort_by_key(|problem| problem.code);
 
         // A copy of a copy is no better than the first one.

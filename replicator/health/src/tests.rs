@@ -255,6 +255,12 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             &[GatewayDown],
             "strait status east--west gateway",
         ),
+        (
+            &[silence_gateway, |facts| fail_check(facts, "gateways")],
+            AtRisk,
+            &[GatewayDown],
+            "strait status east--west summary",
+        ),
         (&[silence_gateway], AtRisk, &[GatewayDown], "strait status east--west summary"),
         (
             &[silence_gateway, lose_east],
