@@ -9,10 +9,12 @@ pub(crate) struct Rescued {
     pub(crate) deleted: BTreeMap<LogId, Log>,
     /// What the source had before the command or after it.
     pub(crate) at_source: BTreeSet<RecordId>,
+    /// What the source has had at any time.
+    pub(crate) ever_at_source: BTreeSet<RecordId>,
     pub(crate) saved: BTreeSet<RecordId>,
 }
 
-/// A restore must give the source the records of a topic that applications have deleted, instead of only saving them.
+/// A restore must give the source the records that it had in a topic which applications have deleted, instead of only saving them.
 pub(crate) fn check_rescue(facts: &Facts, rescued: &Rescued, is_restore: bool) -> Option<Failure> {
     rescued.deleted.iter().find_map(|(id, log)| {
         let records = Vec::from_iter(log.records());
@@ -22,7 +24,8 @@ pub(crate) fn check_rescue(facts: &Facts, rescued: &Rescued, is_restore: bool) -
             let is_outdated = is_compacted
                 && (record.is_tombstone
                     || records[index + 1..].iter().any(|later| facts.records[*later].key == record.key));
-            let may_be_saved = !is_restore || !record.is_deleted || is_compacted;
+            let was_lost = record.is_deleted && rescued.ever_at_source.contains(id);
+            let may_be_saved = !is_restore || !was_lost || is_compacted;
             !(is_outdated || rescued.at_source.contains(id) || may_be_saved && rescued.saved.contains(id))
         });
         let detail =

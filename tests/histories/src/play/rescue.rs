@@ -63,7 +63,9 @@ impl Before {
     pub(super) async fn judge(self, stage: &Stage, remote: &str, is_restore: bool) -> Option<Failure> {
         let Self { flow, topic, at_source, mut at_target } = self;
         at_target.retain(|log, _| log.name == remote);
+        let ever_at_source = stage.facts().ever_at_site(flow.source);
         let rescued = Rescued {
+            ever_at_source,
             deleted: at_target,
             at_source: &at_source
                 | &records_at(stage, flow.source, |name| Topic::named(name) == Some(topic)).await?,

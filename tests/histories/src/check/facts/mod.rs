@@ -479,6 +479,11 @@ impl Facts {
             .map(|(_, record)| *record)
     }
 
+    /// The records that any log of a cluster has had.
+    pub(crate) fn ever_at_site(&self, site: Site) -> BTreeSet<RecordId> {
+        self.seen.keys().filter(|log| log.site == site).flat_map(|log| self.ever_in(log)).collect()
+    }
+
     pub(crate) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
         self.ever_at(log, 0..=i64::MAX)
     }

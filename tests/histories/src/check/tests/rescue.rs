@@ -15,8 +15,9 @@ fn a_deleted_copy_is_at_the_source_or_saved() {
         facts.delete_topic(Topic::Orders, Duration::ZERO);
         let copy = log_id(West, Topic::Orders);
         let [at_source, saved] = [at_source, saved].map(|ids| ids.iter().copied().collect());
-        let rescued =
-            Rescued { deleted: [(copy.clone(), facts.logs[&copy].clone())].into(), at_source, saved };
+        let (deleted, ever_at_source) =
+            ([(copy.clone(), facts.logs[&copy].clone())].into(), facts.ever_at_site(East));
+        let rescued = Rescued { deleted, at_source, ever_at_source, saved };
         let found = check_rescue(&facts, &rescued, *is_restore).map(|failure| failure.symptom);
         assert_eq!(found, is_wrong.then_some(Symptom::RepairDestroyedRecord), "{case}");
     }
