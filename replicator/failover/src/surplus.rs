@@ -35,7 +35,7 @@ pub struct SurplusSearch {
 pub struct Surplus {
     pub all: OffsetSet,
     /// Those that applications would want back. The others repeat a record of the active side, precede a newer value of their key, or
-    /// were removed there by retention or on purpose.
+    /// were removed there by retention or on purpose, or have never been there.
     pub restorable: OffsetSet,
     pub active: ActiveRecords,
 }
@@ -131,7 +131,7 @@ impl SurplusSearch {
     pub fn finish(mut self, active_start: i64) -> Surplus {
         assert!(self.unmatched.is_empty() && self.last_bucket == Fingerprint::MAX, "a pass has not ended");
         if let Some(first_common) = self.first_common.filter(|_| active_start > 0) {
-            self.found.restorable.remove_below(first_common);
+            self.found.restorable.remove(0..first_common);
         }
         self.found
     }
@@ -151,10 +151,13 @@ impl OffsetSet {
         *self.0.entry(word).or_default() |= bit;
     }
 
-    fn remove_below(&mut self, offset: i64) {
-        let (word, bit) = Self::place_of(offset);
-        self.0.entry(word).and_modify(|bits| *bits &= !(bit - 1));
-        self.0.retain(|other, bits| *other >= word && *bits != 0);
+    pub fn remove(&mut self, offsets: Range<i64>) {
+        let words = offsets.start >> 6..=offsets.end.max(offsets.start) >> 6;
+        let is_emptied = |word: &i64, bits: &mut u64| {
+            (0..64).filter(|bit| offsets.contains(&((word << 6) + bit))).for_each(|bit| *bits &= !(1 << bit));
+            *bits == 0
+        };
+        self.0.extract_if(words, is_emptied).for_each(drop);
     }
 
     pub fn contains(&self, offset: i64) -> bool {
@@ -304,6 +307,17 @@ mod tests {
             let mut group = Passing { read_until: 12, next: 5 };
             (10..).zip(active).for_each(|(standby, active)| group.on_restored(standby, Some(active)));
             assert_eq!(group.next, next, "{active:?}");
+        }
+    }
+
+    #[test]
+    fn a_removal_takes_exactly_its_offsets() {
+        for removed in [0..0, 0..64, 3..5, 60..130, 128..500] {
+            let mut set = OffsetSet::default();
+            (0..200).for_each(|offset| set.insert(offset));
+            set.remove(removed.clone());
+            assert!((0..200).all(|offset| set.contains(offset) != removed.contains(&offset)), "{removed:?}");
+            assert_eq!(set.first(), (0..200).find(|offset| !removed.contains(offset)));
         }
     }
 }

@@ -102,6 +102,11 @@ impl Aside {
         self.0.get(topic)?.get(partition)
     }
 
+    /// The offsets that are set aside in a partition of the topic with this id.
+    pub fn offsets_in(&self, place: &Place, topic_id: &str) -> Range<i64> {
+        self.get(place).filter(|range| range.topic_id == topic_id).map_or(0..0, AsideRange::offsets)
+    }
+
     pub fn get_mut(&mut self, (topic, partition): &Place) -> Option<&mut AsideRange> {
         self.0.get_mut(topic)?.get_mut(partition)
     }

@@ -9,6 +9,8 @@ mod earlier_moves;
 mod gaps;
 // The restored records of one partition.
 mod history;
+// The records that the active side has never had.
+mod never_copied;
 // The offsets that groups have in the copy that was replaced.
 mod old_offsets;
 // The offsets that the copies had at the active side.
@@ -150,7 +152,10 @@ impl FailoverOperations {
         };
         let leg = Leg::new(&self.context, sides.flow.clone(), sides.source.clone(), sides.target.clone())
             .map_err(failed)?;
-        let compared = Comparison::of(&leg, &deleted.topic).await.map_err(unsaved)?;
+        let mut compared = Comparison::of(&leg, &deleted.topic).await.map_err(unsaved)?;
+        if rescue == Rescue::Restore {
+            Box::pin(never_copied::leave_out(&self.context, &leg, &mut compared)).await.map_err(failed)?;
+        }
         let count = |part: fn(&comparison::Partition) -> &OffsetSet| {
             compared.partitions.iter().map(|one| part(one).count()).sum::<u64>()
         };
