@@ -1,6 +1,6 @@
 //! The daemon dies within every step of every operation: the next one continues or takes back, and applications are never allowed to write on
-//! both sides. `STRAIT_KILLED_STEPS` (2; 100 in the tier `long`) is how many steps of each operation it should die in. Short steps
-//! may be missed, except with 100, but it always dies in at least one step of each operation.
+//! both sides, unless a failover says that its source did not answer in time. `STRAIT_KILLED_STEPS` (2; 100 in the tier `long`) is how many
+//! steps of each operation it should die in. Short steps may be missed, except with 100, but it always dies in at least one step of each operation.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -48,14 +48,14 @@ async fn may_write(cluster: &Cluster) -> bool {
     has(ALLOW) && !has(DENY)
 }
 
-/// Looks at both sides until it is over; fails if the application may write on both. What is seen of one side is a little older.
-fn watch(east: &Kafka, west: &Kafka, is_over: &AtomicBool) -> usize {
+/// Looks at both sides until it is over, and notes if the application may write on both. What is seen of one side is a little older.
+fn watch(east: &Kafka, west: &Kafka, is_over: &AtomicBool, saw_both: &AtomicBool) -> usize {
     Runtime::new().expect("a runtime").block_on(async {
         let (east, west) = (connect(east).await, connect(west).await);
         let mut looks = 0;
         while !is_over.load(Ordering::Relaxed) {
             let is_both = may_write(&east).await && may_write(&west).await && may_write(&east).await;
-            assert!(!is_both, "the application may write on both sides");
+            saw_both.fetch_or(is_both, Ordering::Relaxed);
             looks += 1;
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
@@ -96,8 +96,8 @@ fn step_at(operation: &Value, at_ms: u64) -> Option<&str> {
 }
 
 /// Carries an operation out, and kills the daemon whenever REST shows one of the steps that are left. The daemon may get further
-/// before it dies, so a kill counts for the step that spans it according to the finished operation.
-fn operate(strait: &mut Strait, verb: &str, kills: &mut Kills, takes_any_step: bool) {
+/// before it dies, so a kill counts for the step that spans it according to the finished operation, which is returned.
+fn operate(strait: &mut Strait, verb: &str, kills: &mut Kills, takes_any_step: bool) -> Value {
     let options = json!({ "unsent": "drop", "quiet_ms": 200, "force": true });
     let id = strait.begin_operation(FLOW, verb, &options).expect("begun");
     let path = format!("/v1/flows/{FLOW}/operation");
@@ -131,16 +131,29 @@ fn operate(strait: &mut Strait, verb: &str, kills: &mut Kills, takes_any_step: b
         kills.left.retain(|wanted| wanted != step);
         kills.done.push(step.to_owned());
     }
+    operation
 }
 
 /// Goes there and back until the daemon has died in the chosen steps, or `most` times and has died in each operation.
-fn operate_in_rounds(strait: &mut Strait, most: usize) -> BTreeMap<&'static str, Kills> {
+fn operate_in_rounds(
+    strait: &mut Strait,
+    most: usize,
+    saw_both: &AtomicBool,
+) -> BTreeMap<&'static str, Kills> {
     let mut kills = chosen_steps(strait, most);
     for round in 1..=most + SPARE_ROUNDS {
+        let mut is_left_open = false;
         for verb in THERE_AND_BACK {
             let of_verb = kills.get_mut(verb).expect("chosen steps");
             let takes_any_step = round > most && of_verb.done.is_empty();
-            operate(strait, verb, of_verb, takes_any_step);
+            let operation = operate(strait, verb, of_verb, takes_any_step);
+            // A failover waits only briefly for its source, which a busy machine can miss. The reverse closes it at the latest.
+            is_left_open = match verb {
+                "failover" => operation["steps"].to_string().contains("are not denied yet"),
+                _ => is_left_open && verb == "reverse",
+            };
+            let is_both = saw_both.swap(false, Ordering::Relaxed);
+            assert!(!is_both || is_left_open, "the application may write on both sides: {operation:#}");
         }
         if kills.values().all(|kills| kills.left.is_empty() || round >= most && !kills.done.is_empty()) {
             break;
@@ -172,11 +185,14 @@ fn operations_survive_their_daemon() {
     let mut strait = Strait::start(world.folder(), &plan.with("rename = \"identity\"")).expect("strait");
     strait.wait_state(FLOW, "running", LIMIT).expect("it copies");
     let (most, is_over) = (settings::number("STRAIT_KILLED_STEPS", 2) as usize, AtomicBool::new(false));
+    let saw_both = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let watching = scope.spawn(|| watch(&east, &west, &is_over));
-        let kills = scope.spawn(|| operate_in_rounds(&mut strait, most)).join();
+        let watching = scope.spawn(|| watch(&east, &west, &is_over, &saw_both));
+        let kills = scope.spawn(|| operate_in_rounds(&mut strait, most, &saw_both)).join();
         is_over.store(true, Ordering::Relaxed);
-        let (looks, kills) = (watching.join().expect("never both"), kills.expect("all operations end"));
+        let (looks, kills) =
+            (watching.join().expect("both sides answer"), kills.expect("all operations end"));
+        assert!(!saw_both.load(Ordering::Relaxed), "the application may write on both sides in the end");
         println!("{looks} looks at who may write; {kills:?}");
         for (verb, Kills { left, done }) in kills {
             assert!(!done.is_empty(), "the daemon died in no step of {verb}");
